@@ -15,7 +15,7 @@ use faultlab::sim::Span;
 use faultlab::tui::input::keymap::Keymap;
 use faultlab::tui::lab::build_control_hints;
 use faultlab::tui::overview::Controls;
-use faultlab::tui::{RunView, Theme, ViewOptions, overview, views};
+use faultlab::tui::{RunView, Theme, ViewOptions, overview};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -37,14 +37,17 @@ fn session(nodes: u16) -> Session {
 
 /// Builds and draws one frame of the overview, or of the details view if `controls` is `None`.
 fn frame(session: &Session, theme: &Theme, controls: Option<&Controls<'_>>, buffer: &mut Buffer) {
-    let (scene, active, faults) = (session.scene(), session.active_findings(), session.faults());
+    let (scene, active, faults) = (session.snapshot(), session.active_findings(), session.faults());
     let chains = &[];
-    let run_view = RunView { session, scene: &scene, standing: &active, faults: &faults, chains };
+    let run_view =
+        RunView { session, snapshot: &scene, active_findings: &active, faults: &faults, chains };
     let (mut options, hits) = (ViewOptions::at_rest(theme), &mut Vec::new());
-    (options.pace.running, options.glow) = (true, Span(STEP.0 * 9));
+    (options.playback.running, options.min_visible_time) = (true, Span(STEP.0 * 9));
     match controls {
         Some(controls) => overview::draw(&run_view, &options, controls, buffer.area, buffer, hits),
-        None => views::draw(&run_view, &options, buffer.area, buffer, hits),
+        None => {
+            faultlab::tui::overview::details::draw(&run_view, &options, buffer.area, buffer, hits)
+        }
     }
 }
 

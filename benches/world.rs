@@ -126,11 +126,11 @@ fn thousand_nodes() {
         for frame in 1..=LIVE_SECONDS * FRAMES {
             session.advance_to(Instant(frame * 1_000_000 / FRAMES), u64::MAX);
             let drawn = Wall::now();
-            black_box(session.scene());
+            black_box(session.snapshot());
             scenes += drawn.elapsed();
         }
         let elapsed = start.elapsed().as_secs_f64();
-        let (real, moves) = (LIVE_SECONDS as f64 / elapsed, session.frontier().moves);
+        let (real, moves) = (LIVE_SECONDS as f64 / elapsed, session.frontier().steps);
         println!(
             "{name}: {real:.1} times real time, {moves} events, scenes {:.0}%, {:.0} MiB",
             scenes.as_secs_f64() / elapsed * 100.0,
@@ -146,7 +146,7 @@ fn per_second(elapsed: f64) -> f64 {
 fn memory_and_seek() {
     let before = resident_mib();
     let mut session = Session::new(scenario(), 7);
-    while session.frontier().moves < 1_000_000 {
+    while session.frontier().steps < 1_000_000 {
         let target = Instant(session.clock().0 + 1_000_000);
         session.advance_to(target, u64::MAX);
     }
@@ -154,11 +154,11 @@ fn memory_and_seek() {
     let each = size_of::<Record>();
     println!("a record: {each} bytes; {records:.0} kept of {}", session.next_record().0);
     println!("a run of a million events: {:.0} MiB", resident_mib() - before);
-    let last = session.frontier().moves;
+    let last = session.frontier().steps;
     let mut elapsed: Vec<Duration> = (0..200)
         .map(|k| {
             let start = Wall::now();
-            session.seek(Seek::Moves(mix(k) % last));
+            session.seek(Seek::Steps(mix(k) % last));
             start.elapsed()
         })
         .collect();

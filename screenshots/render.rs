@@ -30,9 +30,9 @@ const PLAYED_MILLIS: u64 = 200;
 const ON_CALL: (&str, &str) = ("oncall-4817", "jjjjpr");
 
 fn open(start: Start) -> State {
-    let listing =
+    let list_home_entries =
         || [builtin_content::course(&BTreeMap::new(), 0), builtin_content::scenarios()].concat();
-    let options = Options { listing, ..Options::default() };
+    let options = Options { list_home_entries, ..Options::default() };
     State::new(start, options).expect("the default keys are valid")
 }
 

@@ -44,15 +44,15 @@ pub fn set_progress(lesson: &str, progress: &LessonProgress) {
 
 fn options() -> Options {
     Options {
-        listing: || {
+        list_home_entries: || {
             [builtin_content::course(&all_progress(), 0), builtin_content::scenarios()].concat()
         },
         open: |kind, name| match builtin_content::lesson(kind, name) {
             Some(lesson) => Ok(lesson),
             None => builtin_content::named(name),
         },
-        kept: |lesson| Ok(progress(lesson)),
-        keep: |lesson, progress| {
+        load_progress: |lesson| Ok(progress(lesson)),
+        save_progress: |lesson, progress| {
             set_progress(lesson, progress);
             Ok(())
         },
@@ -61,8 +61,8 @@ fn options() -> Options {
 }
 
 fn list_home_entries(state: &mut State) {
-    let is_searching = matches!(state.over, Some(Overlay::Palette(_)));
-    if state.home.listed.is_none() && (state.place == OpenScreen::Home || is_searching) {
+    let is_searching = matches!(state.overlay, Some(Overlay::Palette(_)));
+    if state.home.listed.is_none() && (state.open_screen == OpenScreen::Home || is_searching) {
         open_home_selection::list(state);
     }
 }
@@ -167,7 +167,7 @@ impl User {
 
     /// Presses a key, and waits for what it computes. Does not wait for what it plays.
     pub fn press(&mut self, key: &str) {
-        let pressed = Button::pressed(key).expect("it is a key");
+        let pressed = Button::parse_key(key).expect("it is a key");
         self.act(key, |state| _ = app::input(state, pressed));
         self.wait_for_result();
         if self.state.is_busy() {
@@ -196,11 +196,14 @@ impl User {
 
     fn wait_for_result(&mut self) {
         for _ in 0..BACKGROUND_FRAMES_MAX {
-            if self.state.only_asks() {
+            if self.state.is_computing_while_paused() {
                 self.frame();
             }
         }
-        while self.state.only_asks() && self.state.lab.is_none() && self.state.over.is_none() {
+        while self.state.is_computing_while_paused()
+            && self.state.lab.is_none()
+            && self.state.overlay.is_none()
+        {
             self.frame();
         }
     }

@@ -119,7 +119,12 @@ fn tasks(user: &mut User) {
 fn talks(user: &mut User) {
     for (name, _) in TALKS {
         open_named(user, &format!("talk/{name}"));
-        while user.state().show.as_ref().is_some_and(|show| show.talk.after(show.stop).is_some()) {
+        while user
+            .state()
+            .presenter
+            .as_ref()
+            .is_some_and(|show| show.talk.after(show.stop).is_some())
+        {
             user.press("pagedown");
         }
         user.press_all("pageup pageup pageup r F f5");

@@ -1,10 +1,10 @@
 //! A minimal protocol in which each node replies to every message, for measuring the overhead of
 //! the simulation kernel.
 
-use faultlab::sim::disk::DiskSpec;
+use faultlab::sim::model::disk::DiskSpec;
 use faultlab::sim::{
-    Address, Detail, Event, Glance, Latency, MessageKind, Nature, Network, Outbox, Protocol,
-    Report, Service, Setup, Sim, Span, Tape, TimerKind, Topology, World,
+    Address, Event, Latency, MessageClass, MessageKind, MessageSummary, Network, NodeStatus,
+    Outbox, Protocol, Report, Service, Setup, Sim, Span, TimerKind, Topology, TraceSink, World,
 };
 use faultlab::workloads::Actor;
 
@@ -16,7 +16,7 @@ pub const NODES: u16 = 64;
 struct Ping;
 
 static PING: MessageKind =
-    MessageKind { name: "Ping", glyph: '•', nature: Nature::Probe, fields: &["count"] };
+    MessageKind { name: "Ping", glyph: '•', nature: MessageClass::Probe, fields: &["count"] };
 
 impl Protocol for Ping {
     type Msg = u64;
@@ -40,16 +40,16 @@ impl Protocol for Ping {
 
     fn persist((): &mut (), (): &()) {}
 
-    fn glance(&self, received: &u64) -> Glance {
-        Glance { length: *received, ..Glance::default() }
+    fn glance(&self, received: &u64) -> NodeStatus {
+        NodeStatus { length: *received, ..NodeStatus::default() }
     }
 
     fn report(&self, received: &u64, _: usize) -> Report {
         Report { glance: self.glance(received), ..Report::default() }
     }
 
-    fn describe(msg: &u64) -> Detail {
-        Detail::new(&PING, [*msg, 0, 0, 0])
+    fn describe(msg: &u64) -> MessageSummary {
+        MessageSummary::new(&PING, [*msg, 0, 0, 0])
     }
 
     fn timer((): &()) -> TimerKind {
@@ -58,7 +58,7 @@ impl Protocol for Ping {
 }
 
 /// Runs the protocol for `events` events and returns the world's digest.
-pub fn play(events: u64, sink: &mut Tape) -> u64 {
+pub fn play(events: u64, sink: &mut TraceSink) -> u64 {
     let setup = Setup {
         protocol: Ping,
         disks: vec![None; usize::from(NODES)],

@@ -28,7 +28,7 @@ pub enum Confirmed {
 pub struct Named {
     pub fault: FaultId,
     /// The trace record of the fault's first effect on the causal path to the finding.
-    pub via: EventId,
+    pub first_effect: EventId,
     pub confirmed: Confirmed,
 }
 
@@ -36,7 +36,7 @@ pub struct Named {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Containment {
     /// The mechanism's name in the catalogue.
-    pub by: &'static str,
+    pub mechanism: &'static str,
     /// The trace record at which the error was stopped. If the mechanism is a quorum, this is the
     /// first lost message that the quorum masked.
     pub at: EventId,

@@ -43,7 +43,7 @@ pub struct Episode {
 
 impl Episode {
     /// Returns whether the episode contains `finding`.
-    pub fn holds(&self, finding: &Finding) -> bool {
+    pub fn contains(&self, finding: &Finding) -> bool {
         self.finding.same(finding) || self.also.iter().any(|other| other.same(finding))
     }
 }
@@ -245,11 +245,11 @@ fn best_containment<'a>(
         // (`Withheld`) message.
         let shows_containment = matches!(
             record.what,
-            EventKind::Noted(ProtocolEvent::Contained { .. }) | EventKind::Withheld { .. }
+            EventKind::Noted(ProtocolEvent::Contained { .. }) | EventKind::Dropped { .. }
         );
         let is_direct = record.because.iter().any(|cause| is_direct_cause(cause.id()));
         if shows_containment && (is_direct || record.at <= deadline) {
-            let mechanism = event.containment.by;
+            let mechanism = event.containment.mechanism;
             candidates.push(ContainmentRecord { record, mechanism, is_direct });
         }
     }

@@ -35,10 +35,10 @@ pub fn waiting(session: &Session) -> Option<Chain> {
 /// Like `waiting`, but also returns the short explanation.
 pub(crate) fn explain(session: &Session) -> Option<(Chain, Brief)> {
     let now = session.clock();
-    let pending = session.panel().truth().history().open();
+    let pending = session.oracles().truth().history().open();
     let oldest = pending.max_by_key(|request| now.since(request.called_at))?;
     let waited = now.since(oldest.called_at);
-    let finding = pending_finding(session, oldest.call, oldest.called, waited)?;
+    let finding = pending_finding(session, oldest.call, oldest.invocation, waited)?;
 
     // Search for causes starting at the last node that the client contacted, since whatever blocks
     // that node also blocks the request.
@@ -109,7 +109,7 @@ fn likely_causes(slice: &Slice) -> Vec<Named> {
         .filter(|proposal| proposal.strength == Strength::Strong)
         .map(|proposal| Named {
             fault: proposal.fault,
-            via: proposal.via,
+            first_effect: proposal.via,
             confirmed: Confirmed::Proposed,
         })
         .collect()
@@ -138,7 +138,7 @@ fn add_errors_and_summarise(
         causes: None,
         primitives: Vec::new(),
         focus: &focus,
-        is_ancestor: &|event| slice.holds(event),
+        is_ancestor: &|event| slice.contains(event),
         is_itself: &|_| false,
     };
     let values = ValueNames::of_run(session).with_writes_of(&detector.values);
@@ -179,7 +179,7 @@ pub(crate) fn is_unusual(waited: Span, slo: Span) -> bool {
 /// Returns the age of the oldest pending request, and the latency bound.
 pub fn longest_wait(session: &Session) -> Option<(Span, Span)> {
     let now = session.clock();
-    let pending = session.panel().truth().history().open();
+    let pending = session.oracles().truth().history().open();
     let waited = pending.map(|request| now.since(request.called_at)).max()?;
     Some((waited, session.scenario().bounds.on_time))
 }

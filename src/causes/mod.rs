@@ -42,7 +42,7 @@ pub(crate) use analysis::Reruns;
 pub use analysis::{CauseAnalysis, Progress};
 pub use chain::{Chain, Confirmed, Containment, Named};
 pub use counterfactual::comparison_variants::RunVariant;
-pub use counterfactual::describe_harmless_faults::{harmless, spared};
+pub use counterfactual::describe_harmless_faults::{failures_avoided, harmless};
 pub use counterfactual::failure_probability::FailureProbability;
 pub use counterfactual::pin_fault_targets::pinned;
 pub use counterfactual::remedy_search::{Remedies, Remedy};
@@ -51,8 +51,3 @@ pub use render::LINES_MAX;
 pub(crate) use render::Step;
 pub(crate) use render::brief::{Brief, Line, Stage};
 pub(crate) use render::exhibit::Exhibit;
-
-#[doc(hidden)]
-pub use crate::compat::modules::causes::*;
-#[doc(hidden)]
-pub use crate::compat::types::causes::*;

@@ -52,7 +52,7 @@ impl<'a> EventCounter<'a> {
     }
 
     pub fn events(&self) -> u64 {
-        self.driver.position().moves
+        self.driver.position().steps
     }
 
     /// Simulates up to `until`. Returns whether it got there with at most `events_max` events since

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use crate::causes::{
     Brief, CauseAnalysis, Chain, Episode, FailureProbability, Progress, Remedies, contained,
-    episodes, spared,
+    episodes, failures_avoided,
 };
 use crate::cli::output::progress_line::set_task;
 use crate::faults::FaultSpec;
@@ -115,7 +115,7 @@ fn select_worst_episodes(session: &Session) -> Selection {
     });
     let failure_count = count_failures(&candidates);
 
-    let event_count = session.position().moves;
+    let event_count = session.position().steps;
     let is_long = event_count > LONG_RUN_EVENTS;
     let per_harm_max = if is_long { EPISODES_PER_HARM_MAX / 2 } else { EPISODES_PER_HARM_MAX };
     let mut counts: SmallMap<Option<Harm>, usize> = SmallMap::new();
@@ -159,7 +159,7 @@ fn explain_episode(session: &Session, episode: &Episode) -> Vec<ExplainedChain> 
         }
 
         // The follow-up now explains these failures, so remove them from the previous chain.
-        latest.chain.failures.retain(|failure| !unexplained.holds(failure));
+        latest.chain.failures.retain(|failure| !unexplained.contains(failure));
         chains.push(latest);
         latest = follow_up;
     }
@@ -246,7 +246,7 @@ fn add_contained_faults(session: &Session, chains: &mut Vec<ExplainedChain>) {
 /// Returns whether removing any one of the episode's faults prevents no failures.
 fn caused_no_failures(session: &Session, episode: &Episode) -> bool {
     episode.faults.iter().all(|fault| {
-        let failures_prevented = spared(session, session.journal(), *fault);
+        let failures_prevented = failures_avoided(session, session.journal(), *fault);
         failures_prevented == 0
     })
 }
@@ -265,13 +265,14 @@ pub fn involved_faults(session: &Session, chains: &[ExplainedChain]) -> BTreeSet
     let helpful_mechanisms: BTreeSet<&str> = chains
         .iter()
         .flat_map(|explained| &explained.chain.containment)
-        .map(|containment| containment.by)
+        .map(|containment| containment.mechanism)
         .collect();
 
     let mut involved = all_blamed_faults(chains);
     for (fault, _) in session.faults() {
         // `OwnSetting` is the configuration fault that sets a switch differently on some nodes.
-        if let FaultSpec::OwnSetting { switch: Some(switch), on: Some(true), .. } = &fault.spec
+        if let FaultSpec::DivergentSetting { switch: Some(switch), on: Some(true), .. } =
+            &fault.spec
             && let Some(mechanism) = mechanisms::of_switch(switch)
             && helpful_mechanisms.contains(mechanism.name)
         {

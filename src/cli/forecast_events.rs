@@ -88,18 +88,21 @@ fn explicit_inputs(run: &PlannedRun) -> Vec<TimedInput> {
             inputs.push(timed.clone());
             continue;
         };
-        let mut immediate =
-            Plan { steps: plan.steps.clone(), then: plan.then.clone(), ..Plan::default() };
+        let mut immediate = Plan {
+            steps: plan.steps.clone(),
+            follow_ups: plan.follow_ups.clone(),
+            ..Plan::default()
+        };
         for (start, _) in &mut immediate.steps {
             if let StartCondition::After(delay) = start {
                 *delay = Span::ZERO;
             }
         }
-        for (delay, _) in &mut immediate.then {
+        for (delay, _) in &mut immediate.follow_ups {
             *delay = Span::ZERO;
         }
         inputs.push(TimedInput { at: timed.at, input: Input::Inject(*fault, immediate) });
-        if let Some(duration) = plan.heal_after.into_iter().chain(plan.holds_for).min() {
+        if let Some(duration) = plan.heal_after.into_iter().chain(plan.duration).min() {
             inputs.push(TimedInput { at: timed.at + duration, input: Input::Heal(*fault) });
         }
     }
@@ -157,7 +160,7 @@ struct Skipped {
 impl<'a> Forecast<'a> {
     fn new(run: &'a PlannedRun<'a>, settings: &[TimedInput], limit: u64) -> Forecast<'a> {
         let has_autoscaler = run.scenario.service_graph().is_some_and(|graph| {
-            graph.parts.iter().any(|service| service.spec.autoscale.is_some())
+            graph.services.iter().any(|service| service.spec.autoscale.is_some())
         });
         Forecast {
             counter: EventCounter::new(run, settings.to_vec()),

@@ -68,7 +68,8 @@ pub fn man_page_sections() -> Roff {
     for Section { heading, lines } in SECTIONS {
         add_man_section(&mut page, heading, lines);
     }
-    let actions = Command::definitions().map(|action| (action.id, action.says)).collect_vec();
+    let actions =
+        Command::definitions().map(|action| (action.id, action.description)).collect_vec();
     add_man_section(&mut page, ACTIONS_HEADING, &actions);
     page.control("PP", []).text([roman(OTHER_LOCATIONS)]);
     page

@@ -29,7 +29,7 @@ pub(super) fn warn_of_source(argument: &str, source: &RunSource, seed: Option<u6
             warn_of_scenarios(argument, [file.scenario.clone()], seed.unwrap_or(SEED));
         }
         RunSource::Replay(replay) => {
-            if replay.acts.is_empty()
+            if replay.commands.is_empty()
                 && let Ok(scenario) = replay.scenario.scenario()
             {
                 warn_of_scenarios(argument, [scenario], replay.seed);

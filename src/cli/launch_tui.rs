@@ -156,19 +156,19 @@ pub fn options(lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> Options {
         // Makes F12 panic, to test that the terminal is restored.
         panic_key: is_env_set("FAULTLAB_PANIC_KEY"),
         // Callbacks for the home screen and for saved runs.
-        listing: home_entries,
+        list_home_entries: home_entries,
         open: resolve_entry,
         share: save_replay,
         // Callbacks for lesson progress, and for the date that decides which reviews are due.
-        kept: load_progress,
-        keep: save_progress,
+        load_progress,
+        save_progress,
         today: review::today,
         // Callbacks through which a talk communicates with its speaker notes window.
-        keep_talk: talk_state::save,
-        asked: talk_state::take_command,
+        save_talk: talk_state::save,
+        notes_command: talk_state::take_command,
         // The user's own lessons, and the callback that rereads them to pick up edits.
-        own: lesson_paths,
-        read_own: learn::read_user_lessons,
+        lesson_paths,
+        read_user_lessons: learn::read_user_lessons,
     }
 }
 
@@ -267,10 +267,10 @@ fn home_entries() -> Vec<HomeEntry> {
     if let Some(folder) = folder {
         for path in files::newest(&folder.join(REPLAYS_DIR), ".ron", REPLAYS_MAX) {
             entries.push(HomeEntry {
-                room: EntryKind::Replay,
+                kind: EntryKind::Replay,
                 name: path.display().to_string(),
                 protocol: "",
-                line: path.display().to_string(),
+                description: path.display().to_string(),
             });
         }
     }

@@ -17,7 +17,6 @@ mod defences;
 mod explain_run;
 pub mod files;
 mod forecast_events;
-mod former_commands;
 mod former_scenarios;
 mod grouped_help;
 mod help_epilogue;
@@ -48,10 +47,6 @@ use serde::Serialize;
 
 use self::output::control_characters::{escaped_json, printable};
 use crate::cli::files::FileError;
-#[doc(hidden)]
-pub use crate::compat::modules::cli::*;
-#[doc(hidden)]
-pub use crate::compat::types::cli::*;
 use crate::lab::Report;
 use crate::lab::replay::ReplayError;
 use crate::tui::screen_context::startup_options::Start;
@@ -120,8 +115,7 @@ enum Command {
     /// Run the scripted scenarios of each protocol
     Matrix(commands::matrix::Args),
     /// Measure the effect of each mechanism on each failure class
-    #[command(visible_alias = "remedies")]
-    Effects(commands::remedies::Args),
+    Effects(commands::effects::Args),
     /// Show the hierarchy of failure models and test it by simulation
     Lattice(commands::lattice::Args),
     /// List the experiments
@@ -131,7 +125,6 @@ enum Command {
     /// List the protocols, or describe one
     Protocols(commands::protocols::Args),
     /// List the failure classes and their variants
-    #[command(visible_alias = "faults")]
     Classes(commands::list::Args),
     /// List the fault-tolerance mechanisms, or describe one
     Mechanisms(commands::mechanisms::Args),
@@ -222,7 +215,6 @@ pub fn main() -> color_eyre::Result<ExitCode> {
             suggest_command::add_tips(error).exit()
         }
     };
-    former_commands::print_note();
 
     // The progress line shows the current task of a slow command on the terminal.
     output::progress_line::start();
@@ -299,7 +291,7 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Experiment(args)) => commands::experiment::run(&args),
         Some(Command::Tolerance(args)) => commands::tolerance::run(&args),
         Some(Command::Matrix(args)) => commands::matrix::run(&args),
-        Some(Command::Effects(args)) => commands::remedies::run(&args),
+        Some(Command::Effects(args)) => commands::effects::run(&args),
         Some(Command::Lattice(args)) => commands::lattice::run(&args),
         Some(Command::Experiments(args)) => commands::list::experiments(args),
         Some(Command::Lessons(args)) => commands::list::lessons(args),

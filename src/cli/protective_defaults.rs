@@ -17,7 +17,7 @@ use crate::lab::service_levels::{Recorder, Stats};
 use crate::lab::{Session, Trial};
 use crate::oracles::client_harm::Harm;
 use crate::oracles::finding::{format_exact, format_rounded};
-use crate::protocols::mesh::{CACHE_REFRESH, CheckSpec, NeedSpec};
+use crate::protocols::mesh::{CACHE_REFRESH, DependencySpec, HealthCheckSpec};
 use crate::sim::{Span, TraceLevel};
 
 /// Maximum number of protections to test. Each costs a rerun.
@@ -72,7 +72,7 @@ fn candidates(session: &Session, graph: &ServiceGraph) -> Vec<Protection> {
     }
 
     let faults = session.faults();
-    for (index, service) in graph.parts.iter().enumerate() {
+    for (index, service) in graph.services.iter().enumerate() {
         // Skip traffic sources, which stand for users outside the system.
         if service.is_outside() {
             continue;
@@ -80,12 +80,12 @@ fn candidates(session: &Session, graph: &ServiceGraph) -> Vec<Protection> {
         // A fault that names no node, such as a lossy network, may affect every service.
         let may_be_faulty = faults.iter().any(|(fault, _)| {
             let targets = session.targets_of(fault.id).unwrap_or_default();
-            targets.is_empty() || service.copies().any(|instance| targets.contains(&instance))
+            targets.is_empty() || service.instances().any(|instance| targets.contains(&instance))
         });
         if !may_be_faulty {
             continue;
         }
-        if service.spec.check == CheckSpec::default() {
+        if service.spec.health_check == Some(HealthCheckSpec::default()) {
             protections.push(Protection::HealthCheck { service: service.name.clone() });
         }
         protections.extend(default_timeouts(graph, index));
@@ -96,13 +96,14 @@ fn candidates(session: &Session, graph: &ServiceGraph) -> Vec<Protection> {
 /// Lists the default timeouts of the calls from other services to the one at `callee_index`.
 fn default_timeouts(graph: &ServiceGraph, callee_index: usize) -> Vec<Protection> {
     let mut timeouts = Vec::new();
-    for caller in graph.parts.iter().filter(|caller| !caller.is_outside()) {
-        if let Some(dependency) = caller.needs.iter().position(|callee| *callee == callee_index)
-            && caller.need(dependency).timeout == NeedSpec::default().timeout
+    for caller in graph.services.iter().filter(|caller| !caller.is_outside()) {
+        if let Some(dependency) =
+            caller.dependencies.iter().position(|callee| *callee == callee_index)
+            && caller.need(dependency).timeout == DependencySpec::default().timeout
         {
             timeouts.push(Protection::Timeout {
                 caller: caller.name.clone(),
-                callee: graph.parts[callee_index].name.clone(),
+                callee: graph.services[callee_index].name.clone(),
             });
         }
     }
@@ -124,7 +125,7 @@ impl Protection {
         match self {
             Protection::HealthCheck { service } => format!("health check of {service}"),
             Protection::Timeout { caller, callee } => {
-                let timeout = format_exact(NeedSpec::default().timeout);
+                let timeout = format_exact(DependencySpec::default().timeout);
                 format!("{timeout} timeout from {caller} to {callee}")
             }
             Protection::CacheRefresh => "background refresh of caches".to_owned(),

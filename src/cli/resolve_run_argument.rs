@@ -11,7 +11,7 @@
 use std::path::Path;
 
 use super::suggest_command::incident_help;
-use super::{CliError, Result, print_error};
+use super::{CliError, Result};
 use crate::cli::files;
 use crate::incidents;
 use crate::incidents::Incident;
@@ -22,10 +22,10 @@ use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
 pub use crate::lab::run_source::{SEED, stem};
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
+use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::saved_seed;
 use crate::lab::scenario::switch_overrides::with_settings;
-use crate::lab::scenario::{builtin, read_scenario};
-use crate::lab::{Replay, Scenario, ScenarioFile, decode};
+use crate::lab::{Replay, ScenarioFile, decode};
 use crate::protocols;
 use crate::sim::{Instant, Span};
 use crate::talks::{Talk, TalkPosition};
@@ -140,45 +140,10 @@ impl RunSource {
         };
 
         let settings = settings.join(", ");
-        let changed = apply_to_current_or_former(&name, &file.scenario, |scenario| {
-            with_settings(scenario, &settings)
-        });
+        let changed = with_settings(&file.scenario, &settings);
         let scenario = changed.map_err(|error| CliError::from(format!("--set: {error}")))?;
         Ok(RunSource::Scenario(name, Box::new(ScenarioFile { scenario, ..*file })))
     }
-}
-
-/// Calls `apply` to apply the `--set` overrides to `scenario`. If that fails for a built-in
-/// scenario, tries earlier versions of the scenario so that old scripts still work, and warns if
-/// one is used.
-pub(super) fn apply_to_current_or_former<T, E>(
-    name: &str,
-    scenario: &Scenario,
-    apply: impl Fn(&Scenario) -> std::result::Result<T, E>,
-) -> std::result::Result<T, E> {
-    let error = match apply(scenario) {
-        Ok(changed) => return Ok(changed),
-        Err(error) => error,
-    };
-
-    // A user's file can have the same name as a built-in scenario, so compare the contents.
-    let builtin_scenario = builtin::find(name).and_then(|text| read_scenario(name, text).ok());
-    if builtin_scenario.as_ref() != Some(scenario) {
-        return Err(error);
-    }
-
-    for (_, text) in builtin::FORMER.iter().filter(|(former_name, _)| *former_name == name) {
-        if let Ok(former) = read_scenario(name, text)
-            && let Ok(changed) = apply(&former)
-        {
-            print_error(&format_args!(
-                "warning: these settings fit only an earlier version of `{name}`, which is used \
-                 instead\n"
-            ));
-            return Ok(changed);
-        }
-    }
-    Err(error)
 }
 
 /// When a run stops: a duration since its start, or a UTC time during an incident.
@@ -238,7 +203,7 @@ impl Position {
     /// Returns the start of the step of `talk` that the position names. Fails if it is a time.
     pub fn step(&self, talk: &Talk) -> Result<TalkPosition> {
         let Position::Step(step) = self else {
-            let count = talk.beats.len();
+            let count = talk.steps.len();
             let message =
                 format!("a talk has steps instead of times; expected a number from 1 to {count}");
             return Err(message.into());

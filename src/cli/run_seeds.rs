@@ -10,7 +10,7 @@ use super::output::progress_line::set_task;
 use super::{CliError, Result, core_count};
 use crate::english;
 use crate::experiments::harness::trials::parallel_map;
-use crate::lab::replay::MOVES_MAX;
+use crate::lab::replay::REPLAY_STEPS_MAX;
 use crate::lab::service_levels::{ObjectiveResult, Recorder};
 use crate::lab::{ScenarioFile, Trial};
 use crate::oracles::Severity;
@@ -61,7 +61,7 @@ pub(crate) fn run(
         CliError::from(format!(
             "a run reached the limit of {} events (messages and timers); shorten it with --until, \
              or lower the request rate or the node count",
-            english::thousands(MOVES_MAX)
+            english::thousands(REPLAY_STEPS_MAX)
         ))
     })
 }
@@ -79,7 +79,7 @@ fn run_one(file: &ScenarioFile, seed: u64, end: Instant) -> Option<SeedResult> {
             }
             ControlFlow::Continue(())
         });
-        if trial.position().moves > MOVES_MAX {
+        if trial.position().steps > REPLAY_STEPS_MAX {
             return None;
         }
     }
@@ -90,7 +90,7 @@ fn run_one(file: &ScenarioFile, seed: u64, end: Instant) -> Option<SeedResult> {
     let violated = oracles
         .verdicts(end)
         .iter()
-        .filter(|verdict| verdict.grade != Severity::Deviation && verdict.first.is_some())
+        .filter(|verdict| verdict.severity != Severity::Deviation && verdict.first.is_some())
         .map(|verdict| verdict.property)
         .collect();
     let slo = match recorder {

@@ -10,7 +10,7 @@ use crate::cli::output::progress_line::set_task;
 use crate::cli::{CliError, Result};
 use crate::english;
 use crate::incidents::Incident;
-use crate::lab::replay::MOVES_MAX;
+use crate::lab::replay::REPLAY_STEPS_MAX;
 use crate::lab::scenario::overrides;
 use crate::lab::{Scenario, ScenarioFile, Session};
 use crate::lessons::Lesson;
@@ -26,7 +26,7 @@ use crate::workloads::WorkloadSpec;
 pub(super) fn require_all_within_limit(runs: &[PlannedRun]) -> Result<()> {
     for run in runs {
         let requests = request_count(run);
-        if requests > MOVES_MAX {
+        if requests > REPLAY_STEPS_MAX {
             let requests = english::thousands(requests);
             return Err(refusal(run, &format!("with its {requests} requests alone")));
         }
@@ -38,7 +38,7 @@ pub(super) fn require_all_within_limit(runs: &[PlannedRun]) -> Result<()> {
         if EventCounter::new(run, run.journal.clone()).advance(run.until, EVENTS_PER_BATCH) {
             continue;
         }
-        if let Some(at) = forecast_events::limit_time(run, MOVES_MAX) {
+        if let Some(at) = forecast_events::limit_time(run, REPLAY_STEPS_MAX) {
             let seconds = english::thousands(at.0.div_ceil(Span::secs(1).0));
             return Err(refusal(run, &format!("within about {seconds} s")));
         }
@@ -47,7 +47,7 @@ pub(super) fn require_all_within_limit(runs: &[PlannedRun]) -> Result<()> {
 
     for run in long_runs {
         let mut counter = EventCounter::new(run, run.journal.clone());
-        if !counter.advance(run.until, MOVES_MAX) {
+        if !counter.advance(run.until, REPLAY_STEPS_MAX) {
             return Err(refusal(run, &format!("at {}", counter.driver.position().at)));
         }
     }
@@ -60,7 +60,7 @@ fn refusal(run: &PlannedRun, when: &str) -> CliError {
         "`{}` would reach the limit of {} events (messages and timers) {when}; shorten the run \
          (`until`), or lower the request rate or the node count",
         run.name,
-        english::thousands(MOVES_MAX)
+        english::thousands(REPLAY_STEPS_MAX)
     ))
 }
 
@@ -71,7 +71,7 @@ fn request_count(run: &PlannedRun) -> u64 {
         return 0;
     }
     if let Some(graph) = run.scenario.service_graph() {
-        let request_rates = graph.parts.into_iter().filter_map(|service| service.spec.calls);
+        let request_rates = graph.services.into_iter().filter_map(|service| service.spec.rate);
         // `gap` is the mean interval between two requests.
         return request_rates.map(|rate| run.until.0 / rate.gap().0).sum();
     }
@@ -144,7 +144,7 @@ pub(super) fn require_lesson_within_limit(name: &str, lesson: &Lesson, seed: u64
 
     let base = lesson.scenario.scenario();
     require_within_limit(name, base, seed, base.until)?;
-    for step in &lesson.beats {
+    for step in &lesson.steps {
         let LessonStep::Compare(comparison) = step else { continue };
         for run in &comparison.runs {
             if let Some(settings) = &run.with
@@ -171,7 +171,7 @@ pub(super) fn require_talk_within_limit(name: &str, talk: &Talk) -> Result<()> {
     }
 
     // A step can play variants of its run, with other settings or commands, beside the run.
-    for (index, step) in talk.beats.iter().enumerate() {
+    for (index, step) in talk.steps.iter().enumerate() {
         for variant in &step.beside {
             if let Ok(varied_talk) = talk.with_variant(index, variant)
                 && let Some(run) = varied_talk.run(&step.run)
@@ -183,7 +183,7 @@ pub(super) fn require_talk_within_limit(name: &str, talk: &Talk) -> Result<()> {
 
     for run in &talk.runs {
         let scenario = run.scenario();
-        let steps = talk.beats.iter().filter(|step| step.run == run.name);
+        let steps = talk.steps.iter().filter(|step| step.run == run.name);
         let mut until = steps.map(step_end).max().unwrap_or_default();
         // A script is played to its end, to learn whether each line does something.
         if scenario.script().next().is_some() {

@@ -65,7 +65,7 @@ const fn entries<const N: usize>(mut table: &[Definition]) -> [Entry; N] {
 /// Builds the public description of an action from its command's definition. `hint` is the action's
 /// label in the footer.
 const fn entry(action: Action, definition: &Definition) -> Entry {
-    let Definition { id, name, says, group, .. } = *definition;
+    let Definition { id, name, description, group, .. } = *definition;
     let hint = match action {
         Action::Class('1'..='9') => Some("inject"),
         Action::Heal => Some("heal"),
@@ -86,5 +86,5 @@ const fn entry(action: Action, definition: &Definition) -> Entry {
         Action::Quit => Some("quit"),
         _ => None,
     };
-    Entry { action, id, name, says, hint, group }
+    Entry { action, id, name, description, hint, group }
 }

@@ -290,7 +290,7 @@ impl Run {
 
         // A stall lasts, so the end of the run shows it best.
         let at = match verdict.at {
-            Some(at) if verdict.grade != Severity::Stall => at,
+            Some(at) if verdict.severity != Severity::Stall => at,
             _ => self.now,
         };
         Some(Defeat { seed: self.seed, breach: Breach::Unexpected(verdict.property), at })

@@ -147,7 +147,8 @@ impl Examination {
                 facts.failover_time().filter(|time| *time >= min).map(Measurement::Failover)
             }
             Symptom::QueueFrom(min) => {
-                let longest = session.scene().nodes.iter().map(|node| node.inbox as u64).max()?;
+                let longest =
+                    session.snapshot().nodes.iter().map(|node| node.inbox as u64).max()?;
                 (longest >= min).then_some(Measurement::Queue(longest))
             }
             Symptom::DropsPeerMessages => {
@@ -197,14 +198,14 @@ impl Facts {
         }
         match &record.what {
             EventKind::Injected(_) if self.first_fault.is_none() => self.first_fault = Some(at),
-            EventKind::Life(ProcessState::Down) if let Some(node) = record.who => {
+            EventKind::StateChanged(ProcessState::Down) if let Some(node) = record.who => {
                 self.crashed.insert(node);
             }
             // A disk write is issued (`Saved`), and later becomes durable (`Synced`).
-            EventKind::Saved { ticket: write } if let Some(node) = record.who => {
+            EventKind::Saved { write_id: write } if let Some(node) = record.who => {
                 self.pending_writes.insert((node, *write), at);
             }
-            EventKind::Synced { ticket: write } if let Some(node) = record.who => {
+            EventKind::Synced { write_id: write } if let Some(node) = record.who => {
                 if let Some(began) = self.pending_writes.remove(&(node, *write)) {
                     self.fsync_times.push(at.since(began));
                 }
@@ -212,13 +213,13 @@ impl Facts {
             // A crash lost disk writes.
             EventKind::Forgot { writes } => self.lost_writes += writes,
             // A message from another node was dropped because of overload.
-            EventKind::Withheld { from, why: DropReason::Overflow | DropReason::Shed, .. }
+            EventKind::Dropped { from, why: DropReason::Overflow | DropReason::Shed, .. }
                 if from.is_node() =>
             {
                 self.dropped_peer_messages += 1;
             }
             EventKind::Noted(ProtocolEvent::Role { role, .. })
-                if role.leads() && self.first_fault.is_some() =>
+                if role.is_leading() && self.first_fault.is_some() =>
             {
                 self.election.get_or_insert(at);
             }
@@ -227,7 +228,7 @@ impl Facts {
                 self.slots_by_request.entry(entry.value).or_default().insert(*slot);
             }
             // A replica stored a new version of a key.
-            EventKind::Noted(ProtocolEvent::Holds(stored)) if let Some(node) = record.who => {
+            EventKind::Noted(ProtocolEvent::ValueStored(stored)) if let Some(node) = record.who => {
                 let replicas = self.versions.entry(stored.key).or_default();
                 replicas.insert(node, ReplicaVersion { stored: *stored, since: at });
             }
@@ -254,8 +255,10 @@ impl Facts {
                 request.status =
                     if is_served { RequestStatus::Served(at) } else { RequestStatus::Failed };
             }
-            (ClientReport::GaveUp { .. }, Some(request)) => request.status = RequestStatus::Failed,
-            (ClientReport::Judged { node, healthy: is_healthy, by: detector }, _) => {
+            (ClientReport::Abandoned { .. }, Some(request)) => {
+                request.status = RequestStatus::Failed
+            }
+            (ClientReport::HealthChanged { node, healthy: is_healthy, by: detector }, _) => {
                 self.health_reports.push(HealthReport { at, detector, node, is_healthy });
             }
             (ClientReport::Avoided { .. }, _) => self.is_any_node_avoided = true,
@@ -279,7 +282,7 @@ impl Facts {
             }
             // With R + W <= N, a read quorum can miss a write quorum.
             Symptom::DisjointQuorums => session
-                .quorum(&session.scene())
+                .quorum(&session.snapshot())
                 .is_some_and(|quorum| quorum.to_read + quorum.needed <= quorum.voters.len()),
             Symptom::StepsDown => decisions.any(|kind| matches!(kind, DecisionKind::StepsDown(_))),
             Symptom::ReadsLocally => {
@@ -300,7 +303,7 @@ impl Facts {
     /// Counts the voters that never crashed and were never a fault's target. Returns `None` if they
     /// are enough for a quorum.
     fn too_few_nodes(&self, session: &Session) -> Option<Measurement> {
-        let quorum = session.quorum(&session.scene())?;
+        let quorum = session.quorum(&session.snapshot())?;
         let mut faulty = self.crashed.clone();
         for (fault, _) in session.faults() {
             faulty.extend(session.targets_of(fault.id).unwrap_or_default());

@@ -11,7 +11,7 @@
 //!   never violate.
 //! - *A can violate the same property as B*: a weaker claim, which says nothing about how.
 //!
-//! `ARROWS` lists the claims, and `Arrow::prove` tests one. A claim names class A in its field `by`
+//! `ARROWS` lists the claims, and `Arrow::prove` tests one. A claim names class A in its field `simulator_class`
 //! and class B in `of`: the simulation *of* B *by* A.
 
 use std::borrow::Cow;
@@ -54,12 +54,12 @@ impl Model {
             Model::Crash => "crash-stop",
             Model::Amnesia => "crash-recovery with amnesia",
             Model::Byzantine => "Byzantine",
-            _ => self.word(),
+            _ => self.id(),
         }
     }
 
     /// Returns the failure class's lowercase identifier, such as `byzantine`.
-    pub const fn word(self) -> &'static str {
+    pub const fn id(self) -> &'static str {
         match self {
             Model::Crash => "crash",
             Model::Omission => "omission",
@@ -86,7 +86,7 @@ pub enum Claim {
 
 impl Claim {
     /// Returns the phrase printed between the names of the two classes.
-    pub const fn words(self) -> &'static str {
+    pub const fn phrase(self) -> &'static str {
         match self {
             Claim::Imitates => "can simulate",
             Claim::Harms => "can violate the same property as",
@@ -99,11 +99,11 @@ impl Claim {
 #[derive(Debug)]
 pub struct Arrow {
     /// The first failure class of the claim: omission in "omission can simulate crash".
-    pub by: Model,
+    pub simulator_class: Model,
     /// The second failure class of the claim: crash in "omission can simulate crash".
     pub of: Model,
     /// A one-sentence explanation of the claim.
-    pub says: &'static str,
+    pub explanation: &'static str,
     /// Literature reference for the claim.
     pub source: &'static str,
     proof: Proof,
@@ -138,7 +138,7 @@ enum Proof {
     SameViolation {
         /// Name of a built-in scenario in which a fault of class B (`of`) violates `property`.
         of_scenario: &'static str,
-        /// Name of a built-in scenario in which a fault of class A (`by`) violates `property`.
+        /// Name of a built-in scenario in which a fault of class A (`simulator_class`) violates `property`.
         by_scenario: &'static str,
         /// The property that both scenarios violate.
         property: &'static str,
@@ -185,9 +185,9 @@ const WITHHOLDING: &str = "(id: \"f\", at: \"2s\", fault: Withhold(nodes: Node(\
 /// All claimed relations between failure classes, from the bottom of the hierarchy upwards.
 pub static ARROWS: &[Arrow] = &[
     Arrow {
-        by: Model::Omission,
+        simulator_class: Model::Omission,
         of: Model::Crash,
-        says: "A node that neither sends nor receives is indistinguishable from a crashed one.",
+        explanation: "A node that neither sends nor receives is indistinguishable from a crashed one.",
         source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Indistinguishable {
             simulated_faults: CRASH_STOP,
@@ -196,9 +196,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Timing,
+        simulator_class: Model::Timing,
         of: Model::Crash,
-        says: "While a node is paused, it is indistinguishable from a crashed one.",
+        explanation: "While a node is paused, it is indistinguishable from a crashed one.",
         source: CRISTIAN,
         proof: Proof::Indistinguishable {
             simulated_faults: CRASH_STOP,
@@ -207,9 +207,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Omission,
+        simulator_class: Model::Omission,
         of: Model::Partition,
-        says: "A partition is permanent omission on all links between two groups.",
+        explanation: "A partition is permanent omission on all links between two groups.",
         source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Indistinguishable {
             simulated_faults: PARTITION,
@@ -218,9 +218,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Timing,
+        simulator_class: Model::Timing,
         of: Model::Omission,
-        says: "A message that is delayed indefinitely is indistinguishable from a lost one.",
+        explanation: "A message that is delayed indefinitely is indistinguishable from a lost one.",
         source: CRISTIAN,
         proof: Proof::Indistinguishable {
             simulated_faults: LOSSY_LINKS,
@@ -229,9 +229,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Byzantine,
+        simulator_class: Model::Byzantine,
         of: Model::Omission,
-        says: "A node that can behave arbitrarily can also drop messages.",
+        explanation: "A node that can behave arbitrarily can also drop messages.",
         source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Indistinguishable {
             simulated_faults: SEND_OMISSION,
@@ -240,9 +240,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Partition,
+        simulator_class: Model::Partition,
         of: Model::Crash,
-        says: "To the other nodes, a partitioned node looks crashed.",
+        explanation: "To the other nodes, a partitioned node looks crashed.",
         source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Indistinguishable {
             simulated_faults: CRASH_STOP,
@@ -251,9 +251,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Byzantine,
+        simulator_class: Model::Byzantine,
         of: Model::Timing,
-        says: "A Byzantine node can withhold its messages for as long as a slow link would.",
+        explanation: "A Byzantine node can withhold its messages for as long as a slow link would.",
         source: CRISTIAN,
         proof: Proof::Indistinguishable {
             simulated_faults: SLOW_OUTGOING_LINKS,
@@ -262,9 +262,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Byzantine,
+        simulator_class: Model::Byzantine,
         of: Model::Amnesia,
-        says: "A Byzantine node denies its vote and a wiped node forgets it: both vote twice.",
+        explanation: "A Byzantine node denies its vote and a wiped node forgets it: both vote twice.",
         source: "D. Ongaro and J. Ousterhout, USENIX ATC 2014, §5.2, for one vote per term",
         proof: Proof::SameViolation {
             of_scenario: "amnesia-double-vote",
@@ -273,9 +273,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Crash,
+        simulator_class: Model::Crash,
         of: Model::Omission,
-        says: "A crashed node decides nothing, but a node that misses messages may decide \
+        explanation: "A crashed node decides nothing, but a node that misses messages may decide \
             differently from the others.",
         source: "D. Skeen, SIGMOD 1981, for three-phase commit, which tolerates only crashes",
         proof: Proof::Separation {
@@ -285,9 +285,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Omission,
+        simulator_class: Model::Omission,
         of: Model::Timing,
-        says: "A lost write has no later effect, but a delayed write can overwrite newer data.",
+        explanation: "A lost write has no later effect, but a delayed write can overwrite newer data.",
         source: CRISTIAN,
         proof: Proof::Separation {
             scenario: "primary-backup-v1-stale-write",
@@ -296,9 +296,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Omission,
+        simulator_class: Model::Omission,
         of: Model::Amnesia,
-        says: "Lost messages do not make a node forget its vote, because its disk is intact.",
+        explanation: "Lost messages do not make a node forget its vote, because its disk is intact.",
         source: CRISTIAN,
         proof: Proof::Separation {
             scenario: "amnesia-double-vote",
@@ -307,9 +307,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Timing,
+        simulator_class: Model::Timing,
         of: Model::Amnesia,
-        says: "A slow or paused node remembers its vote, so it does not vote twice.",
+        explanation: "A slow or paused node remembers its vote, so it does not vote twice.",
         source: CRISTIAN,
         proof: Proof::Separation {
             scenario: "amnesia-double-vote",
@@ -318,9 +318,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Crash,
+        simulator_class: Model::Crash,
         of: Model::Byzantine,
-        says: "A crashed node sends no incorrect messages.",
+        explanation: "A crashed node sends no incorrect messages.",
         source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Separation {
             scenario: "raft-v1-double-vote",
@@ -329,9 +329,9 @@ pub static ARROWS: &[Arrow] = &[
         },
     },
     Arrow {
-        by: Model::Omission,
+        simulator_class: Model::Omission,
         of: Model::Byzantine,
-        says: "A node that loses messages still follows the protocol.",
+        explanation: "A node that loses messages still follows the protocol.",
         source: DWORK_LYNCH_STOCKMEYER,
         proof: Proof::Separation {
             scenario: "raft-v1-double-vote",
@@ -345,7 +345,8 @@ pub static ARROWS: &[Arrow] = &[
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Proved {
     /// The first failure class of the claim: omission in "omission can simulate crash".
-    pub by: Model,
+    #[serde(rename = "by")]
+    pub simulator_class: Model,
     /// The relation that is claimed between the two failure classes, such as "can simulate".
     pub claim: Claim,
     /// The second failure class of the claim: crash in "omission can simulate crash".
@@ -353,7 +354,8 @@ pub struct Proved {
     /// Whether the runs support the claim.
     pub holds: bool,
     /// A one-sentence explanation of the claim.
-    pub says: &'static str,
+    #[serde(rename = "says")]
+    pub explanation: &'static str,
     /// A description of the runs and their results.
     pub evidence: String,
     /// Number of runs compared.
@@ -396,11 +398,11 @@ impl Arrow {
             }
         };
         Ok(Proved {
-            by: self.by,
+            simulator_class: self.simulator_class,
             claim: self.claim(),
             of: self.of,
             holds: evidence.holds,
-            says: self.says,
+            explanation: self.explanation,
             evidence: evidence.description,
             runs: evidence.runs,
             token: evidence.token,
@@ -426,7 +428,7 @@ impl Arrow {
             description: format!(
                 "{violation} in {by_violations} of {runs} with a scripted {} fault, and in \
                  {of_violations} of {runs} with a scripted {} fault",
-                self.by.title(),
+                self.simulator_class.title(),
                 self.of.title()
             ),
             runs: 2 * trials.count,
@@ -524,12 +526,12 @@ fn violates(scenario: &Scenario, seed: u64, property: &str) -> bool {
 fn with_random_faults(scenario: &Scenario, class: &str, seed: u64) -> Scenario {
     let fault_mix = FaultMix {
         nodes: scenario.nodes,
-        led: scenario.protocol.has_leader(),
-        strikes: 6,
+        has_leader: scenario.protocol.has_leader(),
+        fault_count: 6,
         from: Span::millis(300),
         until: Span(scenario.until.0 / 2),
         only: Some(class.to_owned()),
-        liars: Vec::new(),
+        byzantine_nodes: Vec::new(),
         amnesia: false,
     };
     Scenario { faults: random_faults(seed, &fault_mix), ..scenario.clone() }
@@ -614,7 +616,8 @@ mod tests {
         let trials = Trials { count: 12, seed: 1, threads: 2 };
         for arrow in ARROWS {
             let proved = arrow.prove(&trials).expect("the scenarios can be read");
-            let (by, of, terms) = (arrow.by.word(), arrow.of.word(), arrow.claim().words());
+            let (by, of, terms) =
+                (arrow.simulator_class.id(), arrow.of.id(), arrow.claim().phrase());
             let claim = format!("{by} {terms} {of}: {}", proved.evidence);
             assert!(proved.holds, "{claim}");
         }

@@ -29,9 +29,6 @@ pub use harness::trials::Trials;
 pub use reference_values::Published;
 use serde::Serialize;
 
-#[doc(hidden)]
-pub use crate::compat::modules::experiments::*;
-
 /// Maximum number of trials per experiment. Results converge long before this.
 pub const TRIALS_MAX: u64 = 1_000_000;
 

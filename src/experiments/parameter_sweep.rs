@@ -16,8 +16,6 @@ use serde::Serialize;
 use super::Trials;
 use super::harness::parse_sweep_values::{Tried, Value, values};
 use super::harness::trials::parallel_map;
-#[doc(hidden)]
-pub use crate::compat::types::experiments_sweep::*;
 use crate::lab::parse::translate_ron_errors::Wording;
 use crate::lab::scenario::overrides;
 use crate::lab::scenario::overrides::OverrideError;
@@ -263,7 +261,7 @@ impl Run {
 
         // Skip deviations: they are tolerated errors, such as a false suspicion.
         for verdict in trial.oracles().verdicts(end) {
-            if verdict.grade != Severity::Deviation && verdict.state != State::Held {
+            if verdict.severity != Severity::Deviation && verdict.state != State::Held {
                 run.violated.push(verdict.property);
             }
         }
@@ -273,7 +271,7 @@ impl Run {
     /// Counts a finished request. It is a success only if its response is complete and fresh.
     fn add(&mut self, request: &Operation, status: Status) {
         self.requests += 1;
-        let Some((returned_at, outcome)) = request.returned else { return };
+        let Some((returned_at, outcome)) = request.response else { return };
         let is_partial_or_stale = matches!(outcome, Outcome::IN_PART | Outcome::OLD);
         if !is_partial_or_stale && !status.is_failed() {
             self.successes += 1;

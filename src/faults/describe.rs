@@ -66,20 +66,20 @@ pub fn variant(spec: &FaultSpec) -> &'static Variant {
         FaultSpec::GrayContent { content: Content::Stale, .. } => &gray::STALE,
         FaultSpec::GrayContent { content: Content::Wrong, .. } => &gray::WRONG,
         FaultSpec::Equivocate { .. } => &byzantine::EQUIVOCATE,
-        FaultSpec::Lie { says: LieKind::Contrary, .. } => &byzantine::CONTRARY,
-        FaultSpec::Lie { says: LieKind::Value, .. } => &byzantine::FALSE_VALUE,
-        FaultSpec::Lie { says: LieKind::Denial, .. } => &byzantine::DENIAL,
+        FaultSpec::Lie { kind: LieKind::Opposite, .. } => &byzantine::CONTRARY,
+        FaultSpec::Lie { kind: LieKind::Value, .. } => &byzantine::FALSE_VALUE,
+        FaultSpec::Lie { kind: LieKind::Denial, .. } => &byzantine::DENIAL,
         FaultSpec::Withhold { .. } => &byzantine::WITHHOLD,
         FaultSpec::Replay { .. } => &byzantine::REPLAY,
         FaultSpec::FlipBit { place: CorruptionSite::Memory, .. } => &silent_corruption::MEMORY,
         FaultSpec::FlipBit { place: CorruptionSite::Disk, .. } => &silent_corruption::DISK,
         FaultSpec::FlipBit { place: CorruptionSite::Transit, .. } => &silent_corruption::TRANSIT,
-        FaultSpec::FlipBit { place: CorruptionSite::Core, .. } | FaultSpec::WrongCore { .. } => {
+        FaultSpec::FlipBit { place: CorruptionSite::Core, .. } | FaultSpec::FaultyCore { .. } => {
             &silent_corruption::CORE
         }
         FaultSpec::Correlated { domain, .. } => correlated::variant(*domain),
         FaultSpec::Config { change, .. } => configuration::variant(*change),
-        FaultSpec::OwnSetting { .. } => &configuration::MIXED,
+        FaultSpec::DivergentSetting { .. } => &configuration::MIXED,
         FaultSpec::SoftwareBug { .. } => &software_bug::FAULTY_GUARD,
         FaultSpec::Surge { .. } => &overload::SURGE,
         FaultSpec::Burst { .. } => &overload::BURSTS,
@@ -135,14 +135,14 @@ macro_rules! targets {
             | FaultSpec::GrayLink { node, .. }
             | FaultSpec::GrayContent { node, .. }
             | FaultSpec::FlipBit { node, .. }
-            | FaultSpec::WrongCore { node, .. } => (Some(node), None),
+            | FaultSpec::FaultyCore { node, .. } => (Some(node), None),
             FaultSpec::Equivocate { nodes, second: other }
             | FaultSpec::Lie { nodes, to: other, .. }
             | FaultSpec::Withhold { nodes, from: other } => (Some(nodes), other.$borrow()),
             FaultSpec::Replay { nodes, .. }
             | FaultSpec::Config { nodes, .. }
             | FaultSpec::SoftwareBug { nodes }
-            | FaultSpec::OwnSetting { nodes, .. } => (Some(nodes), None),
+            | FaultSpec::DivergentSetting { nodes, .. } => (Some(nodes), None),
             FaultSpec::ChannelOmission { from, to, .. } | FaultSpec::SlowLink { from, to, .. } => {
                 (Some(from), Some(to))
             }
@@ -173,7 +173,10 @@ impl FaultSpec {
     /// Returns the fault with each target replaced by the result of `resolve`, for example "the
     /// leader" by n2. A target for which `resolve` returns `None` is left unchanged.
     #[must_use]
-    pub fn aimed(mut self, resolve: impl Fn(&Target) -> Option<Target>) -> FaultSpec {
+    pub fn with_resolved_targets(
+        mut self,
+        resolve: impl Fn(&Target) -> Option<Target>,
+    ) -> FaultSpec {
         let TargetsMut { main, second } = self.targets_mut();
         for target in [main, second].into_iter().flatten() {
             if let Some(resolved) = resolve(target) {
@@ -262,14 +265,14 @@ impl fmt::Display for FaultSpec {
             | FaultSpec::Replay { nodes, .. } => {
                 write!(f, "{nodes} {}", self.byzantine_behaviour())
             }
-            FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. } => self.fmt_corruption(f),
+            FaultSpec::FlipBit { .. } | FaultSpec::FaultyCore { .. } => self.fmt_corruption(f),
             FaultSpec::Correlated { domain, name, of, effect, .. } => {
                 f.write_str(&correlated::label(*domain, name.as_deref(), of.as_ref(), *effect))
             }
             FaultSpec::Config { change, nodes, every, guarded } => {
                 f.write_str(&configuration::label(*change, nodes, *every, *guarded))
             }
-            FaultSpec::OwnSetting { nodes, switch, on } => {
+            FaultSpec::DivergentSetting { nodes, switch, on } => {
                 f.write_str(&configuration::own_setting_label(nodes, switch.as_deref(), *on))
             }
             FaultSpec::SoftwareBug { nodes } => write!(f, "software bug in {nodes}"),
@@ -295,15 +298,15 @@ impl FaultSpec {
             FaultSpec::Equivocate { second, .. } => {
                 format!("send{s} conflicting messages to {}", peers_text(second.as_ref()))
             }
-            FaultSpec::Lie { says, to, .. } => {
-                let action = match says {
-                    LieKind::Contrary => format!("send{s} inverted replies"),
+            FaultSpec::Lie { kind, to, .. } => {
+                let action = match kind {
+                    LieKind::Opposite => format!("send{s} inverted replies"),
                     LieKind::Value => format!("send{s} fabricated values"),
                     LieKind::Denial => format!("misreport{s} past actions"),
                 };
                 // Without `to`, inverted replies go to half of the peers, and other lies go to all.
                 // Name the peers unless it is all of them.
-                let deceives_all_peers = to.is_none() && *says != LieKind::Contrary;
+                let deceives_all_peers = to.is_none() && *kind != LieKind::Opposite;
                 if deceives_all_peers {
                     return action;
                 }
@@ -336,9 +339,9 @@ impl FaultSpec {
                 write!(f, "bit flips in {rate} of messages from {node}")
             }
             FaultSpec::FlipBit { node, place, .. } => {
-                write!(f, "a bit flips {} {node}", place.words())
+                write!(f, "a bit flips {} {node}", place.phrase())
             }
-            FaultSpec::WrongCore { node, rate } => {
+            FaultSpec::FaultyCore { node, rate } => {
                 write!(f, "a CPU core on {node} corrupts {rate} of its results")
             }
             _ => Ok(()),
@@ -432,7 +435,7 @@ fn ordinal(times: u32) -> String {
 fn trigger_name(event: TriggerEvent) -> &'static str {
     match event {
         TriggerEvent::Votes => "vote",
-        TriggerEvent::Leads => "election",
+        TriggerEvent::BecomesLeader => "election",
         TriggerEvent::Proposes => "proposal",
         TriggerEvent::Commits => "commit",
         TriggerEvent::Suspects => "suspicion",

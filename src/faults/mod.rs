@@ -28,11 +28,6 @@ pub use taxonomy_types::{Class, TargetKind, Variant};
 pub use to_primitives::plan;
 pub use validate::{InvalidFault, check};
 
-#[doc(hidden)]
-pub use crate::compat::modules::faults::*;
-#[doc(hidden)]
-pub use crate::compat::types::faults::*;
-
 /// The fault catalogue: the nine failure classes, in the order of their keyboard shortcuts 1 to 9.
 /// Silent corruption and configuration faults are two extra entries. Each of those two shares the
 /// shortcut of the entry before it.

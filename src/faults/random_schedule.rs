@@ -8,8 +8,6 @@
 //! changes the schedules of stored seeds.
 
 use super::spec::{Change, Cut, Effect, FaultSpec, Shift, Target};
-#[doc(hidden)]
-pub use crate::compat::types::faults_random_schedule::*;
 use crate::sim::rng::{Identity, KeyedRng, Purpose, mix};
 use crate::sim::{Address, CorruptionSite, CrashDurability, Domain, LieKind, Rate, Span};
 
@@ -30,9 +28,9 @@ pub struct FaultMix {
     /// Number of nodes in the cluster.
     pub nodes: u16,
     /// Whether the protocol has a leader that faults can target.
-    pub led: bool,
+    pub has_leader: bool,
     /// Number of faults to inject.
-    pub strikes: u32,
+    pub fault_count: u32,
     /// The earliest injection time.
     pub from: Span,
     /// The time by which all faults have healed.
@@ -41,7 +39,7 @@ pub struct FaultMix {
     /// `STORMY`. If `None`, the schedule mixes crashes, omissions, timing faults and partitions.
     pub only: Option<String>,
     /// The only nodes that Byzantine and silent corruption faults may target.
-    pub liars: Vec<Address>,
+    pub byzantine_nodes: Vec<Address>,
     /// Whether crashes may wipe disks. Crash-tolerant protocols assume that this does not happen.
     pub amnesia: bool,
 }
@@ -52,7 +50,7 @@ pub struct FaultMix {
 /// Panics if a fault is to be generated and `fault_mix.only` is not one of the names in `STORMY`.
 pub fn storm(seed: u64, fault_mix: &FaultMix) -> Vec<ScheduledFault> {
     let mut scheduled: Vec<ScheduledFault> =
-        (0..fault_mix.strikes).map(|index| scheduled_fault(seed, index, fault_mix)).collect();
+        (0..fault_mix.fault_count).map(|index| scheduled_fault(seed, index, fault_mix)).collect();
     scheduled.sort_by_key(|fault| (fault.at, fault.until));
     scheduled
 }
@@ -141,7 +139,7 @@ impl FaultRng {
 /// Generates a fault that starts in the first three quarters of the schedule, and lasts for at most
 /// half of the schedule.
 fn scheduled_fault(seed: u64, index: u32, fault_mix: &FaultMix) -> ScheduledFault {
-    let mut rng = FaultRng::new(seed, index, fault_mix.led);
+    let mut rng = FaultRng::new(seed, index, fault_mix.has_leader);
     let window = (fault_mix.until - fault_mix.from).0;
     let at = fault_mix.from + Span(rng.next_in(0, window * 3 / 4));
 
@@ -219,7 +217,7 @@ fn configuration_fault(rng: &mut FaultRng, nodes: u16) -> FaultSpec {
 
 /// Picks one of the nodes that may be Byzantine, or n1 if none is listed.
 fn byzantine_node(rng: &mut FaultRng, fault_mix: &FaultMix) -> Target {
-    let candidates = &fault_mix.liars;
+    let candidates = &fault_mix.byzantine_nodes;
     let last_index = candidates.len().saturating_sub(1);
     let index = rng.next_in(0, last_index as u64) as usize;
     Target::Node(candidates.get(index).copied().unwrap_or(Address::Node(1)))
@@ -232,9 +230,9 @@ fn byzantine_fault(rng: &mut FaultRng, fault_mix: &FaultMix) -> FaultSpec {
         if rng.flip_coin() { Some(other_node(rng, &byzantine, fault_mix.nodes)) } else { None };
     match rng.next_in(0, 5) {
         0 => FaultSpec::Equivocate { nodes: byzantine, second: victim },
-        1 => FaultSpec::Lie { nodes: byzantine, says: LieKind::Contrary, to: victim },
-        2 => FaultSpec::Lie { nodes: byzantine, says: LieKind::Value, to: victim },
-        3 => FaultSpec::Lie { nodes: byzantine, says: LieKind::Denial, to: victim },
+        1 => FaultSpec::Lie { nodes: byzantine, kind: LieKind::Opposite, to: victim },
+        2 => FaultSpec::Lie { nodes: byzantine, kind: LieKind::Value, to: victim },
+        3 => FaultSpec::Lie { nodes: byzantine, kind: LieKind::Denial, to: victim },
         4 => FaultSpec::Withhold { nodes: byzantine, from: victim },
         _ => FaultSpec::Replay { nodes: byzantine, rate: rng.rate() },
     }
@@ -356,12 +354,12 @@ mod tests {
     fn an_unknown_class_is_reported() {
         let fault_mix = FaultMix {
             nodes: 5,
-            led: true,
-            strikes: 1,
+            has_leader: true,
+            fault_count: 1,
             from: Span::ZERO,
             until: Span::secs(1),
             only: Some("crash".to_owned()),
-            liars: Vec::new(),
+            byzantine_nodes: Vec::new(),
             amnesia: false,
         };
         storm(1, &fault_mix);
@@ -375,19 +373,19 @@ mod tests {
         let (byzantine_nodes, amnesia) = (Vec::new(), false);
         let fault_mix = FaultMix {
             nodes: 5,
-            led: true,
-            strikes: 6,
+            has_leader: true,
+            fault_count: 6,
             from,
             until,
             only,
-            liars: byzantine_nodes,
+            byzantine_nodes,
             amnesia,
         };
         assert_eq!(storm(3, &fault_mix), storm(3, &fault_mix));
         assert_ne!(storm(3, &fault_mix), storm(4, &fault_mix));
         let aims =
             |fault_mix| (0..50).flat_map(|s| storm(s, fault_mix)).any(|s| s.fault.wants_leader());
-        assert!(aims(&fault_mix) && !aims(&FaultMix { led: false, ..fault_mix.clone() }));
+        assert!(aims(&fault_mix) && !aims(&FaultMix { has_leader: false, ..fault_mix.clone() }));
         let mut classes = std::collections::BTreeSet::new();
         let gray = FaultMix { only: Some("gray".to_owned()), ..fault_mix.clone() };
         for (seed, fault_mix) in (0..300).flat_map(|seed| [(seed, &fault_mix), (seed, &gray)]) {

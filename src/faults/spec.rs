@@ -312,10 +312,10 @@ pub enum FaultSpec {
         /// The Byzantine nodes, which collude.
         nodes: Target,
         /// How the Byzantine nodes alter their messages.
-        #[serde(rename(deserialize = "kind"), alias = "says")]
-        says: LieKind,
+        #[serde(alias = "says")]
+        kind: LieKind,
         /// The peers that receive altered messages. Defaults to all peers, or to half of the other
-        /// nodes for `LieKind::Contrary`.
+        /// nodes for `LieKind::Opposite`.
         #[serde(default)]
         to: Option<Target>,
     },
@@ -347,7 +347,8 @@ pub enum FaultSpec {
         rate: Rate,
     },
     /// A faulty CPU core corrupts a fraction of the results that the node sends.
-    WrongCore {
+    #[serde(rename = "WrongCore")]
+    FaultyCore {
         /// The affected node.
         node: Target,
         /// The fraction of the node's results that the faulty core corrupts.
@@ -389,7 +390,8 @@ pub enum FaultSpec {
     },
     /// An on/off protocol setting differs between some nodes and the rest, as in an unfinished
     /// migration.
-    OwnSetting {
+    #[serde(rename = "OwnSetting")]
+    DivergentSetting {
         /// The nodes whose setting differs from the rest of the cluster.
         nodes: Target,
         /// The name of the on/off protocol setting that differs. Defaults to the first one that the

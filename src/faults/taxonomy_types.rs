@@ -3,8 +3,6 @@
 use std::fmt;
 
 use super::spec::{FaultSpec, Target};
-#[doc(hidden)]
-pub use crate::compat::types::faults_catalogue::*;
 
 /// The kind of target that a fault variant applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -46,13 +44,13 @@ pub struct Variant {
     /// Text that describes the state or messages that the fault destroys.
     pub lost: &'static str,
     /// Text that describes the state or guarantees that the fault leaves intact.
-    pub kept: &'static str,
+    pub preserves: &'static str,
     /// Text that describes the symptoms that other nodes observe, and which faults look the same.
     pub observed: &'static str,
     /// Text that describes how the fault ends.
     pub heals: &'static str,
     /// The kinds of target that the fault can be injected into.
-    pub takes: &'static [TargetKind],
+    pub target_kinds: &'static [TargetKind],
     /// Citation of the paper that describes this kind of fault.
     pub source: &'static str,
     /// Builds the default fault of this variant, given a target and the cluster size.

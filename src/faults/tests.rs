@@ -22,7 +22,7 @@ fn every_variant_builds_a_valid_fault_with_a_plan() {
                 assert_eq!(super::variant(&spec).name, variant.name);
                 assert_eq!(super::class(&spec).digit, class.digit, "{}", variant.name);
                 assert_eq!(check(&spec, 5), Ok(()), "{}", variant.name);
-                let targets_nodes = variant.takes != [TargetKind::Clients];
+                let targets_nodes = variant.target_kinds != [TargetKind::Clients];
                 assert_eq!(spec.target(), targets_nodes.then_some(&target));
                 assert!(!plan(&spec, 5).steps.is_empty(), "{}", variant.name);
                 let named = spec.to_string().contains(&target.to_string());
@@ -41,14 +41,14 @@ fn keys_and_names_are_unique() {
             assert!(names.insert(variant.name), "{}", variant.name);
             assert!(titles.insert(variant.title()), "{}", variant.name);
             assert!(variant.title().len() <= 22, "{}", variant.name);
-            assert!(!variant.takes.is_empty());
+            assert!(!variant.target_kinds.is_empty());
         }
     }
 }
 
 #[test]
 fn every_primitive_waits_for_the_next_leader() {
-    let targets_nodes = |variant: &&Variant| variant.takes != [TargetKind::Clients];
+    let targets_nodes = |variant: &&Variant| variant.target_kinds != [TargetKind::Clients];
     for variant in FAULTS.iter().flat_map(|class| class.variants).filter(targets_nodes) {
         let next = plan(&(variant.make)(&Target::NextLeader, 5), 5);
         assert!(
@@ -69,10 +69,12 @@ fn crash_recovery_sets_durability_first_and_lasts_for_its_downtime() {
     let power =
         (StartCondition::NOW, FaultPrimitive::Power { node: only.clone(), to: ProcessState::Down });
     let wiped = FaultSpec::CrashRecovery { node: node.clone(), disk: CrashDurability::Wiped, down };
-    let disk =
-        (StartCondition::NOW, FaultPrimitive::Disk { node: only, mood: CrashDurability::Wiped });
+    let disk = (
+        StartCondition::NOW,
+        FaultPrimitive::Disk { node: only, durability: CrashDurability::Wiped },
+    );
     assert_eq!(plan(&wiped, 3).steps, [disk, power.clone()]);
-    assert_eq!(plan(&wiped, 3).holds_for, Some(down));
+    assert_eq!(plan(&wiped, 3).duration, Some(down));
     assert_eq!(wiped.to_string(), "crash n2 for 700ms, disk wiped");
     let kept = FaultSpec::CrashRecovery { node, disk: CrashDurability::Durable, down };
     assert_eq!(plan(&kept, 3).steps, [power], "a forgetful disk must still be able to forget");

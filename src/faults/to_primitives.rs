@@ -18,7 +18,7 @@ use crate::sim::{
 /// cluster of `nodes` nodes.
 ///
 /// The caller decides when the fault heals (`Plan::heal_after`). Crash-recovery faults and timed
-/// pauses end by themselves, so their plans set `Plan::holds_for`.
+/// pauses end by themselves, so their plans set `Plan::duration`.
 pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
     match spec {
         FaultSpec::CrashStop { node } => crash_stop::plan(node),
@@ -51,11 +51,13 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
         }
         FaultSpec::GrayLink { node, rate } => gray::plan_client_loss(node, *rate),
         FaultSpec::Equivocate { nodes, second } => byzantine::equivocate(nodes, second.as_ref()),
-        FaultSpec::Lie { nodes, says, to } => byzantine::alter_messages(nodes, *says, to.as_ref()),
+        FaultSpec::Lie { nodes, kind: says, to } => {
+            byzantine::alter_messages(nodes, *says, to.as_ref())
+        }
         FaultSpec::Withhold { nodes, from } => byzantine::withhold(nodes, from.as_ref()),
         FaultSpec::Replay { nodes, rate } => byzantine::replay(nodes, *rate),
         FaultSpec::FlipBit { node, place, rate } => silent_corruption::plan(node, *place, *rate),
-        FaultSpec::WrongCore { node, rate } => {
+        FaultSpec::FaultyCore { node, rate } => {
             silent_corruption::plan(node, CorruptionSite::Core, *rate)
         }
         FaultSpec::Correlated { domain, name, of, effect, disk } => {
@@ -64,7 +66,7 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
         FaultSpec::Config { change, nodes: target, every, guarded } => {
             configuration::plan(*change, target, *every, *guarded, nodes)
         }
-        FaultSpec::OwnSetting { nodes, switch, on } => {
+        FaultSpec::DivergentSetting { nodes, switch, on } => {
             configuration::own_setting_plan(nodes, switch.clone(), *on)
         }
         FaultSpec::SoftwareBug { nodes } => software_bug::plan(nodes),
@@ -75,8 +77,8 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
             // Plan the inner fault, make it wait for the trigger, and let `lasts` override its
             // duration.
             let deferred = plan(fault, nodes);
-            let after = Some(Trigger { occasion: *event, times: *times });
-            Plan { after, holds_for: lasts.or(deferred.holds_for), ..deferred }
+            let after = Some(Trigger { event: *event, times: *times });
+            Plan { after, duration: lasts.or(deferred.duration), ..deferred }
         }
     }
 }
@@ -98,7 +100,7 @@ pub(super) fn plan_on_link(from: &Target, to: &Target, impairment: LinkImpairmen
     let awaits_leader = *from == Target::NextLeader || *to == Target::NextLeader;
     let start = if awaits_leader { StartCondition::OnLeader } else { StartCondition::NOW };
     let impair =
-        FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate: impairment };
+        FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), impairment };
     plan_at(start, vec![impair])
 }
 
@@ -109,7 +111,7 @@ pub(super) fn crash(target: &Target) -> FaultPrimitive {
 
 /// Returns the primitive that drops every message in one direction.
 pub(super) fn drop_link(from: &NodeSelector, to: &NodeSelector) -> FaultPrimitive {
-    FaultPrimitive::Link { from: from.clone(), to: to.clone(), fate: LinkImpairment::CUT }
+    FaultPrimitive::Link { from: from.clone(), to: to.clone(), impairment: LinkImpairment::CUT }
 }
 
 /// Returns when a fault on `target` starts. A fault on `Target::NextLeader` waits until a node

@@ -8,8 +8,6 @@ use std::collections::BTreeSet;
 
 use super::spec::{Change, Cut, Effect, FaultSpec, Target};
 use super::to_primitives::listed_addresses;
-#[doc(hidden)]
-pub use crate::compat::types::faults_validate::*;
 use crate::sim::model::clock::Clock;
 use crate::sim::{Address, Choice, CorruptionSite, CrashDurability, Rate, Span};
 
@@ -97,10 +95,10 @@ fn check_targets(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
         | FaultSpec::GrayLink { node, .. }
         | FaultSpec::GrayContent { node, .. }
         | FaultSpec::FlipBit { node, .. }
-        | FaultSpec::WrongCore { node, .. } => check_target("node", node, nodes),
+        | FaultSpec::FaultyCore { node, .. } => check_target("node", node, nodes),
         FaultSpec::Replay { nodes: target, .. }
         | FaultSpec::Config { nodes: target, .. }
-        | FaultSpec::OwnSetting { nodes: target, .. }
+        | FaultSpec::DivergentSetting { nodes: target, .. }
         | FaultSpec::SoftwareBug { nodes: target } => check_target("nodes", target, nodes),
         FaultSpec::Equivocate { nodes: byzantine, second } => {
             check_target("nodes", byzantine, nodes)?;
@@ -133,7 +131,7 @@ fn check_parameters(spec: &FaultSpec) -> Result<(), InvalidFault> {
         | FaultSpec::Equivocate { .. }
         | FaultSpec::Lie { .. }
         | FaultSpec::Withhold { .. }
-        | FaultSpec::OwnSetting { .. }
+        | FaultSpec::DivergentSetting { .. }
         | FaultSpec::SoftwareBug { .. }
         | FaultSpec::Partition { .. } => Ok(()),
         FaultSpec::SendOmission { rate, .. }
@@ -142,7 +140,7 @@ fn check_parameters(spec: &FaultSpec) -> Result<(), InvalidFault> {
         | FaultSpec::GrayLink { rate, .. }
         | FaultSpec::Errors { rate, .. }
         | FaultSpec::Replay { rate, .. }
-        | FaultSpec::WrongCore { rate, .. } => check_rate("rate", *rate),
+        | FaultSpec::FaultyCore { rate, .. } => check_rate("rate", *rate),
         // Only wiping a disk needs no downtime.
         FaultSpec::CrashRecovery { disk: CrashDurability::Wiped, down: Span::ZERO, .. } => Ok(()),
         FaultSpec::CrashRecovery { down, .. } => check_duration("down", *down, Span::LONGEST),

@@ -9,8 +9,6 @@ use std::sync::OnceLock;
 use serde::Deserialize;
 
 use super::utc_conversion::Time;
-#[doc(hidden)]
-pub use crate::compat::types::incidents_builtin_summaries::*;
 use crate::incidents;
 use crate::lab::scenario::Scenario;
 use crate::lab::session::service_samples::PERIOD;

@@ -12,7 +12,7 @@
 use super::{IncidentRun, Rerun, Step, Test};
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
-use crate::protocols::mesh::CheckSpec;
+use crate::protocols::mesh::HealthCheckSpec;
 
 /// How a run differs from a documented fact.
 pub struct Mismatch {
@@ -79,7 +79,7 @@ impl IncidentRun {
         let help = format!(
             "a scenario's durations are simulated time, so the default health check takes {} on \
              this clock to notice a failure",
-            self.incident.real_duration(CheckSpec::default().within().0)
+            self.incident.real_duration(HealthCheckSpec::default().report_timeout().0)
         );
         Problem { help: Some(help), ..Problem::at(&[Field("when")], message, expected) }
     }

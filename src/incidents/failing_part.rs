@@ -27,7 +27,7 @@ pub fn failing_part(session: &Session) -> Option<Address> {
     let services = &samples.last()?.services;
     for state in FAILING_STATES {
         if let Some(index) = services.iter().position(|service| service.instances(state) > 0) {
-            return graph.parts[index].copies().next();
+            return graph.services[index].instances().next();
         }
     }
 
@@ -41,8 +41,8 @@ pub fn failing_part(session: &Session) -> Option<Address> {
         return Some(*target);
     }
 
-    let internal = graph.parts.iter().filter(|service| !service.is_outside());
+    let internal = graph.services.iter().filter(|service| !service.is_outside());
     let most_connected =
-        internal.max_by_key(|service| service.callers.len() + service.needs.len())?;
-    most_connected.copies().next()
+        internal.max_by_key(|service| service.callers.len() + service.dependencies.len())?;
+    most_connected.instances().next()
 }

@@ -10,7 +10,6 @@
 use super::format::{Gauge, Measure};
 use crate::lab::session::service_samples::{Sample, Samples, Service, State};
 use crate::protocols::mesh::MeshSpec;
-use crate::protocols::mesh::config_value_types::ServiceTime;
 
 /// A gauge, and the run in which it is measured.
 pub(super) struct GaugeReader<'a> {
@@ -61,7 +60,7 @@ impl GaugeReader<'_> {
                 whole: client.responses,
             }),
             Measure::Share(name, state) => {
-                let total = self.graph.parts.get(name).map_or(1, |service| service.copies);
+                let total = self.graph.services.get(name).map_or(1, |service| service.replicas);
                 self.ratios(name, &|service| Ratio {
                     part: service.instances(*state).into(),
                     whole: total.into(),
@@ -82,13 +81,15 @@ impl GaugeReader<'_> {
     }
 
     fn service_index(&self, name: &str) -> usize {
-        self.graph.parts.place(name).expect("service names are validated")
+        self.graph.services.index_of(name).expect("service names are validated")
     }
 
     /// Returns the index of `callee` among the dependencies of `caller`.
     fn dependency_index(&self, caller: &str, callee: &str) -> usize {
-        let caller = self.graph.parts.get(caller);
-        caller.and_then(|caller| caller.needs.place(callee)).expect("dependencies are validated")
+        let caller = self.graph.services.get(caller);
+        caller
+            .and_then(|caller| caller.depends_on.index_of(callee))
+            .expect("dependencies are validated")
     }
 
     /// Reads a count from every sample, and scales it to the size of the real system.
@@ -148,8 +149,10 @@ impl GaugeReader<'_> {
     /// Counts, in every sample, the instances of the service `to` that `from` can reach.
     fn reachable_counts(&self, from: &str, to: &str) -> Vec<f64> {
         let mut callees: Vec<Vec<usize>> = Vec::new();
-        for (_, service) in self.graph.parts.iter() {
-            callees.push(service.needs.iter().map(|(name, _)| self.service_index(name)).collect());
+        for (_, service) in self.graph.services.iter() {
+            callees.push(
+                service.depends_on.iter().map(|(name, _)| self.service_index(name)).collect(),
+            );
         }
         let from = self.service_index(from);
         let to = self.service_index(to);
@@ -157,9 +160,8 @@ impl GaugeReader<'_> {
     }
 
     fn mean_service_time_ms(&self, name: &str) -> u32 {
-        let Some(service) = self.graph.parts.get(name) else { return 0 };
-        let mean = service.service_time.map_or(service.takes, ServiceTime::mean);
-        (mean.0 / 1_000) as u32
+        let Some(service) = self.graph.services.get(name) else { return 0 };
+        (service.service_time.mean().0 / 1_000) as u32
     }
 }
 

@@ -164,7 +164,7 @@ impl IncidentRun {
     }
 
     fn gauge_index(&self, name: &str) -> usize {
-        self.incident.gauges.place(name).expect("gauge names are validated")
+        self.incident.gauges.index_of(name).expect("gauge names are validated")
     }
 
     pub fn value(&self, gauge: &str, at: usize) -> f64 {
@@ -336,7 +336,7 @@ impl IncidentRun {
 
 fn operator_actions(graph: &MeshSpec) -> Vec<OperatorAction> {
     let mut actions = Vec::new();
-    for (service, (_, spec)) in graph.parts.iter().enumerate() {
+    for (service, (_, spec)) in graph.services.iter().enumerate() {
         let Some(repairs) = &spec.repairs else { continue };
         for (index, action) in (0..).zip(&repairs.actions) {
             actions.push(OperatorAction { id: action.id.clone(), service, index });
@@ -353,7 +353,7 @@ fn instance_total(gauge: &Gauge, graph: &MeshSpec) -> Option<u16> {
     match &gauge.is {
         Measure::Instances(name, _)
         | Measure::InRotation(_, name)
-        | Measure::Reachable(_, name) => graph.parts.get(name).map(|service| service.copies),
+        | Measure::Reachable(_, name) => graph.services.get(name).map(|service| service.replicas),
         _ => None,
     }
 }

@@ -45,11 +45,11 @@ impl Repair {
         let ProtocolSpec::Mesh(graph) = &scenario.protocol else { return None };
         let time = match &self.by {
             Means::Undo(tool) => {
-                let command = graph.parts.get(tool)?.command.as_ref()?;
+                let command = graph.services.get(tool)?.command.as_ref()?;
                 command.at + command.confirm
             }
             Means::Actions(ids) => {
-                let teams = graph.parts.iter().filter_map(|(_, part)| part.repairs.as_ref());
+                let teams = graph.services.iter().filter_map(|(_, part)| part.repairs.as_ref());
                 let mut actions = teams.flat_map(|team| &team.actions);
                 actions.find(|action| ids.contains(&action.id))?.at
             }
@@ -61,7 +61,7 @@ impl Repair {
 
 /// Undoes the command of the service `tool` at `at`. Returns `None` unless it is in effect then.
 fn undo_command(graph: &mut MeshSpec, tool: &str, at: Span) -> Option<()> {
-    let (_, service) = graph.parts.0.iter_mut().find(|(name, _)| name == tool)?;
+    let (_, service) = graph.services.0.iter_mut().find(|(name, _)| name == tool)?;
     let command = service.command.as_mut()?;
     if at <= command.at {
         return None;
@@ -90,7 +90,7 @@ fn heal_fault(scenario: &mut Scenario, id: &str, at: Span) -> Option<()> {
 /// Moves the first of the actions to `at`, and the others by the same amount. Returns `None` if the
 /// first is due by then anyway.
 fn advance_actions(graph: &mut MeshSpec, ids: &[String], at: Span) -> Option<()> {
-    let teams = graph.parts.0.iter_mut().filter_map(|(_, part)| part.repairs.as_mut());
+    let teams = graph.services.0.iter_mut().filter_map(|(_, part)| part.repairs.as_mut());
     let actions: Vec<_> = teams
         .flat_map(|team| &mut team.actions)
         .filter(|action| ids.contains(&action.id))

@@ -47,7 +47,7 @@ impl ScenarioRef {
                 if scenario.nodes == 0
                     && let ProtocolSpec::Mesh(spec) = &scenario.protocol
                 {
-                    scenario.nodes = spec.parts.nodes();
+                    scenario.nodes = spec.services.nodes();
                 }
                 return Ok(());
             }

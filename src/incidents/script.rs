@@ -29,7 +29,7 @@ pub(super) fn input_samples(scenario: &Scenario, graph: &MeshSpec) -> Vec<usize>
             samples.push(first_sample_from(planned.at + duration));
         }
     }
-    for (_, service) in graph.parts.iter() {
+    for (_, service) in graph.services.iter() {
         if let Some(repairs) = &service.repairs {
             samples.extend(repairs.actions.iter().map(|action| first_sample_after(action.at)));
         }

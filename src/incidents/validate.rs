@@ -220,23 +220,23 @@ fn check_measure(measure: &Measure, graph: &MeshSpec) -> Checked {
 }
 
 fn check_service(path: &[Step], name: &str, graph: &MeshSpec) -> Checked {
-    require_known(path, name, "a service", graph.parts.names())
+    require_known(path, name, "a service", graph.services.names())
 }
 
 fn check_client(path: &[Step], name: &str, graph: &MeshSpec) -> Checked {
-    let clients = graph.parts.iter().filter(|(_, service)| service.calls.is_some());
+    let clients = graph.services.iter().filter(|(_, service)| service.rate.is_some());
     require_known(path, name, "a client", clients.map(|(name, _)| name))
 }
 
 fn check_dependency(path: &[Step], caller: &str, callee: &str, graph: &MeshSpec) -> Checked {
-    let dependencies = graph.parts.get(caller).map(|service| service.needs.names());
+    let dependencies = graph.services.get(caller).map(|service| service.depends_on.names());
     let what = format!("a dependency of `{caller}`");
     require_known(path, callee, &what, dependencies.unwrap_or_default())
 }
 
 fn check_queue(path: &[Step], name: &str, graph: &MeshSpec) -> Checked {
     check_service(path, name, graph)?;
-    let is_queue = graph.parts.get(name).is_some_and(|service| service.message_queue.is_some());
+    let is_queue = graph.services.get(name).is_some_and(|service| service.message_queue.is_some());
     let expected = "a service with a `message_queue`";
     require(is_queue, path, format!("`{name}` holds no messages"), expected)
 }
@@ -306,7 +306,7 @@ impl NameChecker<'_> {
     }
 
     fn check_action_id(self, path: &[Step], id: &str) -> Checked {
-        let teams = self.graph.parts.iter().filter_map(|(_, service)| service.repairs.as_ref());
+        let teams = self.graph.services.iter().filter_map(|(_, service)| service.repairs.as_ref());
         let ids = teams.flat_map(|team| &team.actions).map(|action| action.id.as_str());
         require_known(path, id, "an action", ids)
     }
@@ -631,7 +631,7 @@ impl NameChecker<'_> {
         match &repair.by {
             Means::Undo(tool) => {
                 let tools =
-                    self.graph.parts.iter().filter(|(_, service)| service.command.is_some());
+                    self.graph.services.iter().filter(|(_, service)| service.command.is_some());
                 let what = "a service with a `command`";
                 require_known(&path, tool, what, tools.map(|(name, _)| name))
             }

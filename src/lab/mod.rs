@@ -35,9 +35,3 @@ pub use session::milestone::{Kind, Milestone, MilestoneEvent};
 pub use session::scenario_variant::Change;
 pub use session::{Seek, Session};
 pub use simulation_driver::{Driver, Position};
-
-#[doc(hidden)]
-pub use crate::compat::modules::lab::*;
-pub use crate::compat::moved::lab::*;
-#[doc(hidden)]
-pub use crate::compat::types::lab::*;

@@ -14,8 +14,6 @@ use super::parse::source_map::{has_field, locate};
 use super::replay::{Replay, ReplayError, token};
 use super::scenario::builtin;
 use super::{ScenarioFile, read_described};
-#[doc(hidden)]
-pub use crate::compat::types::lab_run_source::*;
 use crate::lab::scenario::script::moments::MOMENTS;
 use crate::protocols;
 

@@ -9,7 +9,7 @@ use crate::sim::{Input, Instant, Sim, TimedInput, TraceSink};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position {
     /// Number of steps taken.
-    pub moves: u64,
+    pub steps: u64,
     /// Simulated time of the last step.
     pub at: Instant,
 }
@@ -41,7 +41,7 @@ impl Driver {
     }
 
     pub fn position(&self) -> Position {
-        Position { moves: self.steps, at: self.world.now() }
+        Position { steps: self.steps, at: self.world.now() }
     }
 
     /// Reseeds the random number generators for the rest of the run.

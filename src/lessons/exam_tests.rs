@@ -253,7 +253,7 @@ fn unfair_rankings(question: QuestionRef<'_>, scenario: &Scenario) -> Vec<Rerun>
 #[ignore = "slow"]
 fn only_the_right_choice_works_however_the_choices_are_read() {
     let exam = exam();
-    let decisions = exam.beats.iter().filter_map(|step| step.scene().zip(step.asked()));
+    let decisions = exam.steps.iter().filter_map(|step| step.scene().zip(step.question()));
     let mut unfair = Vec::new();
     for (scene, question) in share(decisions) {
         let scenario = scene.begin(&exam).scenario().clone();
@@ -286,8 +286,8 @@ fn two_nodes_in_new_zones_would_save_the_store_so_no_choice_may_allow_them() {
 fn an_exam_that_was_left_before_it_grew_still_asks_every_decision() {
     let exam = exam();
     let mut former = exam.clone();
-    let end = former.beats.len() - 1;
-    former.beats.drain(end - 6..end);
+    let end = former.steps.len() - 1;
+    former.steps.drain(end - 6..end);
     let play = |tutor: &mut Tutor, run: &mut Session, decisions: usize| {
         while !tutor.is_over() && tutor.halves().questions.asked < decisions {
             _ = tutor.step(run, Input::Skip);

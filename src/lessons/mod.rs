@@ -52,8 +52,3 @@ pub use parse_lesson::read_lesson;
 pub use progress::{Damage, LessonProgress, Progress};
 pub use tutor::Tutor;
 pub use tutor::run_control::GRACE;
-
-#[doc(hidden)]
-pub use crate::compat::modules::lessons::*;
-#[doc(hidden)]
-pub use crate::compat::types::lessons::*;

@@ -14,8 +14,6 @@
 //! 1/2: choose | x: give up         offers
 //! ```
 
-#[doc(hidden)]
-pub use crate::compat::types::lessons_page::*;
 use itertools::Itertools;
 
 use crate::sim::{EventId, Instant};
@@ -26,9 +24,9 @@ pub struct Page {
     /// The lesson's title.
     pub title: String,
     /// Number of the current lesson step, starting at 1.
-    pub beat: usize,
+    pub step_number: usize,
     /// Total number of steps in the lesson.
-    pub of: usize,
+    pub step_count: usize,
     /// Label for the kind of lesson step, such as `predict` or `watch`.
     pub kind: &'static str,
     /// The content, from top to bottom.
@@ -47,7 +45,7 @@ pub struct Offer {
     /// The default key binding, such as `enter` or `1-4`.
     pub key: String,
     /// A one- or two-word label for the action, shown next to its key.
-    pub does: &'static str,
+    pub label: &'static str,
 }
 
 /// An element of a page.
@@ -70,7 +68,7 @@ pub enum Block {
         /// The letter key that runs this experiment.
         letter: char,
         /// Description of the experiment, which the learner may run before answering.
-        tries: String,
+        label: String,
         /// The experiment's result, or `None` until the learner runs it.
         found: Option<String>,
     },
@@ -124,7 +122,7 @@ pub enum Block {
     /// when it occurs in each run.
     Lanes(Vec<Lane>),
     /// A summary of the learner's answers in this lesson and the actual outcomes.
-    Said {
+    AnswerSummary {
         /// One row per question.
         rows: Vec<Row>,
         /// The quiz score, as (correct answers, total questions).
@@ -154,11 +152,11 @@ pub struct Row {
     /// A short label for the question.
     pub about: String,
     /// The learner's answer.
-    pub said: String,
+    pub answer: String,
     /// How confident the learner was, such as `fairly sure`.
-    pub sure: &'static str,
+    pub confidence: &'static str,
     /// The correct answer.
-    pub was: String,
+    pub correct_answer: String,
     /// Whether the learner's answer was correct.
     pub right: bool,
 }
@@ -171,19 +169,19 @@ pub enum Reply {
     /// Explains why the learner's answer is wrong.
     Wrong,
     /// Reveals the correct answer, which the learner did not give.
-    Told,
+    Revealed,
     /// Explains the correct answer, whatever the learner chose.
     Why,
 }
 
 impl Reply {
     /// Returns the prefix of the feedback text, such as `✓ Correct.`
-    pub const fn word(self) -> &'static str {
+    pub const fn prefix(self) -> &'static str {
         match self {
             Reply::Right => "✓ Correct.",
             Reply::Wrong => "✗ Not correct.",
             Reply::Why => "",
-            Reply::Told => "The right answer:",
+            Reply::Revealed => "The right answer:",
         }
     }
 }
@@ -204,7 +202,7 @@ pub enum OptionState {
 }
 
 impl OptionState {
-    /// Returns the symbol that is shown with [`OptionState::word`].
+    /// Returns the symbol that is shown with [`OptionState::label`].
     pub const fn glyph(self) -> char {
         match self {
             OptionState::Open | OptionState::Other => '○',
@@ -216,7 +214,7 @@ impl OptionState {
 
     /// Returns the text shown next to an answer option, such as "your answer". It is empty for
     /// `Open` and `Other`.
-    pub const fn word(self) -> &'static str {
+    pub const fn label(self) -> &'static str {
         match self {
             OptionState::Open | OptionState::Other => "",
             OptionState::Chosen => "your answer",
@@ -229,7 +227,7 @@ impl OptionState {
 impl Page {
     /// Returns the number of the current lesson step, starting at 1.
     pub(crate) const fn step_number(&self) -> usize {
-        self.beat
+        self.step_number
     }
 
     /// Returns the input that runs the experiment bound to the key `letter`, if that experiment is
@@ -245,7 +243,7 @@ impl Page {
     /// Formats the page as plain text.
     pub fn plain(&self) -> String {
         let mut text =
-            format!("{} ({}/{}, {})\n", self.title, self.step_number(), self.of, self.kind);
+            format!("{} ({}/{}, {})\n", self.title, self.step_number(), self.step_count, self.kind);
         let mut previous: Option<&Block> = None;
         for block in &self.blocks {
             let continues_previous = previous.is_some_and(|previous| previous.goes_on(block));
@@ -258,7 +256,7 @@ impl Page {
         }
 
         let offers =
-            self.offers.iter().map(|offer| format!("{}: {}", offer.key, offer.does)).join(" | ");
+            self.offers.iter().map(|offer| format!("{}: {}", offer.key, offer.label)).join(" | ");
         if !offers.is_empty() {
             text.extend(["\n", &offers, "\n"]);
         }
@@ -286,13 +284,13 @@ impl Block {
         match self {
             Block::Text(text) => text.trim_end().to_owned(),
             Block::Question(text) => text.clone(),
-            Block::Choice { digit, text, mark } => match mark.word() {
+            Block::Choice { digit, text, mark } => match mark.label() {
                 "" => format!("  {digit}  {text}"),
                 word => format!("  {digit}  {text} [{word}]"),
             },
-            Block::Probe { letter, tries, found } => {
+            Block::Probe { letter, label, found } => {
                 let found = found.as_ref().map_or_else(String::new, |found| format!(": {found}"));
-                format!("  {letter}  {tries}{found}")
+                format!("  {letter}  {label}{found}")
             }
             Block::Confidence => HOW_SURE.to_owned(),
             Block::Reason => WHY.to_owned(),
@@ -304,10 +302,10 @@ impl Block {
                 let word = agreement(*agree);
                 format!("Predicted: {predicted}\nSeen:      {seen}\n           {word}")
             }
-            Block::Reply { to, text, .. } => format!("{} {text}", to.word()).trim().to_owned(),
+            Block::Reply { to, text, .. } => format!("{} {text}", to.prefix()).trim().to_owned(),
             Block::Hint { number, of, text } => format!("Hint {number} of {of}: {text}"),
             Block::Lanes(lanes) => lanes.iter().map(Lane::plain).join("\n"),
-            Block::Said { rows, checked } => {
+            Block::AnswerSummary { rows, checked } => {
                 let mut lines: Vec<String> = rows.iter().map(Row::plain).collect();
                 if let Some((correct, total)) = checked {
                     lines.push(format!("Check: {correct} of {total}"));
@@ -333,7 +331,8 @@ impl Lane {
 
 impl Row {
     fn plain(&self) -> String {
-        let Row { about: question, said: prediction, sure: confidence, was: result, .. } = self;
+        let Row { about: question, answer: prediction, confidence, correct_answer: result, .. } =
+            self;
         format!("{question}: you predicted \"{prediction}\" ({confidence}); the result: {result}")
     }
 }

@@ -61,11 +61,11 @@ fn refuse_directives(lesson: &Lesson) -> Result<(), Problem> {
 /// Loads the scenarios that the lesson and its questions refer to by name.
 fn resolve_scenarios(lesson: &mut Lesson) -> Result<(), Problem> {
     lesson.scenario.put_in_place(&[Field("scenario"), Item(0)])?;
-    for (index, step) in lesson.beats.iter_mut().enumerate() {
+    for (index, step) in lesson.steps.iter_mut().enumerate() {
         if let Some(scene) = step.scene_mut()
             && let Some(scenario) = &mut scene.scenario
         {
-            let path = [Field("beats"), Item(index), Field("scene"), Field("scenario"), Item(0)];
+            let path = [Field("steps"), Item(index), Field("scene"), Field("scenario"), Item(0)];
             scenario.put_in_place(&path)?;
         }
     }

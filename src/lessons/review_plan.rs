@@ -97,7 +97,7 @@ fn due_answers(saved: &Saved, today: u32) -> Vec<DueAnswer> {
         let Some(progress) = saved.get(name) else { continue };
         for question in progress.due_questions(today) {
             let Some(lesson) = lesson_about(name, question.step) else { continue };
-            let card = Card { lesson: name.to_owned(), beat: question.step.to_owned() };
+            let card = Card { lesson: name.to_owned(), step: question.step.to_owned() };
             answers.push(DueAnswer { urgency: question.urgency, lesson, card });
         }
     }
@@ -109,7 +109,7 @@ fn least_recent_question(saved: &Saved, lesson: &str) -> Option<&'static str> {
     // The due day minus the interval is the day of the last review. A question that was never asked
     // gets `None`, which sorts first.
     let last_asked_day = |question: &&LessonStep| {
-        schedule_of(saved, question).map(|due| due.day.saturating_sub(due.gap))
+        schedule_of(saved, question).map(|due| due.day.saturating_sub(due.interval_days))
     };
     questions(lesson).min_by_key(last_asked_day).map(LessonStep::name)
 }
@@ -159,7 +159,7 @@ impl Topic {
     pub fn schedules(&self) -> impl Iterator<Item = ScheduleId<'_>> {
         let question = ScheduleId { lesson: EXAM, key: self.question };
         let answers =
-            self.answers.iter().map(|card| ScheduleId { lesson: &card.lesson, key: &card.beat });
+            self.answers.iter().map(|card| ScheduleId { lesson: &card.lesson, key: &card.step });
         // The question may itself be one of the due answers. List its schedule only once.
         let other_answers = answers.filter(move |answer| *answer != question);
         other_answers.chain([ScheduleId { lesson: self.lesson, key: SCHEDULE }, question])

@@ -26,7 +26,7 @@ impl Setback {
     /// Compares a tutor that has just resumed with the progress that it was given.
     pub fn of_tutor(tutor: &Tutor, saved: &LessonProgress) -> Option<Setback> {
         // The resume point lists the start of every step up to the one that the learner left.
-        let left_at = saved.place.as_ref()?.starts.len().saturating_sub(1);
+        let left_at = saved.resume_point.as_ref()?.starts.len().saturating_sub(1);
         let resumed_at = tutor.step_index();
         (resumed_at < left_at).then(|| Setback::of_change(resumed_at))
     }
@@ -39,7 +39,7 @@ impl Setback {
         let saved = &player.progress;
         let played = beats_played(player);
         // `saved.lesson` is the hash that the lesson had when the progress was saved.
-        if saved.lesson != player.lesson.outline_hash() && is_from_other_revision(player) {
+        if saved.lesson_hash != player.lesson.outline_hash() && is_from_other_revision(player) {
             return Some(Setback::of_change(played));
         }
 
@@ -92,7 +92,7 @@ fn is_from_other_revision(player: &Player) -> bool {
     let was_further = saved.finished == 0 && saved.reached > next_decision;
     // Only lessons of the earlier formats have a resume point.
     let was_older_format = saved.answers.keys().all(|key| !key.starts_with(ANSWER_PREFIX))
-        && saved.place.as_ref().is_some_and(|resume_point| resume_point.starts.len() > 1);
+        && saved.resume_point.as_ref().is_some_and(|resume_point| resume_point.starts.len() > 1);
     // After a failed attempt, a player normally resumes at that attempt's end, where the learner
     // can retry. This player has begun a new attempt instead.
     let has_lost_retry = saved.finished > 0 && !saved.is_passed() && answer_keys.is_empty();

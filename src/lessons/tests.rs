@@ -27,7 +27,7 @@ fn the_heading_matches_the_parsed_lesson() {
 fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
     let mut missing = Vec::new();
     for (_, name, lesson) in all().filter(|(_, name, _)| *name != EXAM) {
-        let Some(LessonStep::End(end)) = lesson.beats.last() else { panic!("{name} has no End") };
+        let Some(LessonStep::End(end)) = lesson.steps.last() else { panic!("{name} has no End") };
         assert!(lesson.is_strict() || lesson.course_lesson().is_some(), "{name}");
         assert!(end.takeaway.is_some() && !end.terms.is_empty(), "{name}");
         let unknown = end.terms.iter().filter(|term| glossary::find(term).is_none());
@@ -45,7 +45,7 @@ fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
 #[ignore = "slow"]
 fn comparisons_show_a_quantity_or_what_each_node_knows() {
     for (_, name, lesson) in all() {
-        for step in &lesson.beats {
+        for step in &lesson.steps {
             if let LessonStep::Compare(compare) = step {
                 let has_diagram = compare.picture == Some(Picture::Protocol);
                 assert!(
@@ -85,7 +85,7 @@ fn a_review_asks_another_question_each_time_and_never_the_lessons_own() {
             review_plan::bank().question(topic.question).map(|it| it.question.as_str())
         });
         assert_ne!(asked[0], asked[1], "{name}");
-        let mut own = lesson.beats.iter().filter_map(LessonStep::asked);
+        let mut own = lesson.steps.iter().filter_map(LessonStep::question);
         assert!(!own.any(|it| asked.contains(&Some(it.question))), "{name}");
     }
 }

@@ -20,8 +20,8 @@ pub(super) fn is_course_lesson(text: &str) -> bool {
 /// Returns whether the first step has the field, which tells the formats apart.
 fn first_step_has(text: &str, field: &'static str) -> bool {
     // For a field that is absent, `locate` returns the position of the enclosing step.
-    let step_position = locate(text, &[Field("beats"), Item(0)]);
-    locate(text, &[Field("beats"), Item(0), Field(field)]) != step_position
+    let step_position = locate(text, &[Field("steps"), Item(0)]);
+    locate(text, &[Field("steps"), Item(0), Field(field)]) != step_position
 }
 
 /// Returns what is wrong with the version of a lesson that cannot be read, if that is the cause.

@@ -8,14 +8,12 @@
 //! gobreaker, a result counts only if the circuit has not changed state since the attempt began. To
 //! detect that, a *generation* number counts the changes, and each permit records it.
 //!
-//! Clients call `admit` before an attempt and `finish` after it. These build on `asks`, `succeeded`
+//! Clients call `admit` before an attempt and `finish` after it. These build on `start_attempt`, `succeeded`
 //! and `failed`, which take no permit and so cannot recognise a late result. `decision` only looks,
 //! and changes nothing.
 
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::compat::types::mechanisms_circuit_breaker::*;
 use crate::sim::client::breaker_state::Circuit;
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, Instant, Span};
@@ -104,7 +102,7 @@ pub enum BreakerDecision {
     /// The request is allowed.
     Passes,
     /// The request is allowed as the trial request of a half-open circuit.
-    Tries,
+    Trial,
     /// The request is rejected.
     Refuses,
 }
@@ -146,16 +144,16 @@ impl Breaker {
         }
         match self.state(node) {
             State::Closed { .. } => BreakerDecision::Passes,
-            State::Open { until } if now >= until => BreakerDecision::Tries,
+            State::Open { until } if now >= until => BreakerDecision::Trial,
             State::Open { .. } | State::HalfOpen => BreakerDecision::Refuses,
         }
     }
 
     /// Decides whether a request to `node` is allowed. An open circuit becomes half-open once its
     /// timeout has expired.
-    pub fn asks(&mut self, node: Address, now: Instant) -> BreakerDecision {
+    pub fn start_attempt(&mut self, node: Address, now: Instant) -> BreakerDecision {
         let decision = self.decision(node, now);
-        if decision == BreakerDecision::Tries {
+        if decision == BreakerDecision::Trial {
             self.change_state(node, State::HalfOpen);
         }
         decision
@@ -163,8 +161,8 @@ impl Breaker {
 
     /// Starts an attempt at `node`, if its circuit allows one.
     pub(crate) fn admit(&mut self, node: Address, now: Instant) -> Option<Permit> {
-        let decision = self.asks(node, now);
-        let is_trial = decision == BreakerDecision::Tries;
+        let decision = self.start_attempt(node, now);
+        let is_trial = decision == BreakerDecision::Trial;
         let permit = Permit { node, is_trial, generation: self.generation };
         (decision != BreakerDecision::Refuses).then_some(permit)
     }
@@ -269,15 +267,19 @@ mod tests {
         assert_eq!(breaker.succeeded(N1), None, "not in a row");
         assert_eq!(breaker.failed(N1, at(0)), None);
         assert_eq!(breaker.failed(N1, at(0)), Some(Circuit::Open));
-        assert_eq!(breaker.asks(N1, at(0)), BreakerDecision::Refuses);
-        assert_eq!(breaker.asks(N2, at(0)), BreakerDecision::Passes, "each node has its own");
-        assert_eq!(breaker.asks(N1, at(1)), BreakerDecision::Tries);
-        assert_eq!(breaker.asks(N1, at(1)), BreakerDecision::Refuses, "one is enough");
+        assert_eq!(breaker.start_attempt(N1, at(0)), BreakerDecision::Refuses);
+        assert_eq!(
+            breaker.start_attempt(N2, at(0)),
+            BreakerDecision::Passes,
+            "each node has its own"
+        );
+        assert_eq!(breaker.start_attempt(N1, at(1)), BreakerDecision::Trial);
+        assert_eq!(breaker.start_attempt(N1, at(1)), BreakerDecision::Refuses, "one is enough");
         assert_eq!(breaker.failed(N1, at(2)), Some(Circuit::Open));
-        assert_eq!(breaker.asks(N1, at(2)), BreakerDecision::Refuses);
-        assert_eq!(breaker.asks(N1, at(3)), BreakerDecision::Tries);
+        assert_eq!(breaker.start_attempt(N1, at(2)), BreakerDecision::Refuses);
+        assert_eq!(breaker.start_attempt(N1, at(3)), BreakerDecision::Trial);
         assert_eq!(breaker.succeeded(N1), Some(Circuit::Closed));
-        assert_eq!(breaker.asks(N1, at(3)), BreakerDecision::Passes);
+        assert_eq!(breaker.start_attempt(N1, at(3)), BreakerDecision::Passes);
     }
 
     #[test]
@@ -317,9 +319,9 @@ mod tests {
         let mut whole = breaker(Scope::Whole);
         whole.failed(N1, Instant::ZERO);
         assert_eq!(whole.failed(N2, Instant::ZERO), Some(Circuit::Open));
-        assert_eq!(whole.asks(N1, Instant::ZERO), BreakerDecision::Refuses);
+        assert_eq!(whole.start_attempt(N1, Instant::ZERO), BreakerDecision::Refuses);
         whole.set(false);
         assert_eq!(whole.failed(N2, Instant::ZERO), None);
-        assert_eq!(whole.asks(N1, Instant::ZERO), BreakerDecision::Passes);
+        assert_eq!(whole.start_attempt(N1, Instant::ZERO), BreakerDecision::Passes);
     }
 }

@@ -14,8 +14,6 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::circuit_breaker::{Breaker, BreakerDecision, Permit};
-#[doc(hidden)]
-pub use crate::compat::types::mechanisms_load_balancer::*;
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, CallFailure, Instant, Rate};
 

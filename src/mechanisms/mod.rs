@@ -28,9 +28,6 @@ pub(crate) use display_names::{
 };
 pub(crate) use setting_safety_impact::{SafetyRole, safety_role};
 
-#[doc(hidden)]
-pub use crate::compat::modules::mechanisms::*;
-
 /// The description of a fault-tolerance mechanism.
 #[derive(Debug)]
 pub struct Mechanism {
@@ -39,7 +36,7 @@ pub struct Mechanism {
     /// Text that describes the errors that the mechanism stops from spreading.
     pub contains: &'static str,
     /// Text that describes the errors that the mechanism does not protect against.
-    pub misses: &'static str,
+    pub does_not_contain: &'static str,
     /// Text that describes the mechanism's overhead and other drawbacks.
     pub costs: &'static str,
     /// Citation of the paper or book that describes the mechanism.
@@ -99,7 +96,7 @@ mod tests {
                 let found = of_switch(switch).expect("it has the switch");
                 assert_eq!(found.name, mechanism.name, "{switch} turns two mechanisms");
             }
-            for text in [mechanism.contains, mechanism.misses, mechanism.costs] {
+            for text in [mechanism.contains, mechanism.does_not_contain, mechanism.costs] {
                 assert!(text.ends_with('.'), "{}: {text}", mechanism.name);
                 assert!(text.starts_with(char::is_uppercase), "{}: {text}", mechanism.name);
             }

@@ -189,7 +189,7 @@ impl ProtocolExperiments {
         let Some(default) = &self.cluster else { return false };
         let change = comparison.change();
         if let Change::Switch { switch, on } = change {
-            return !run.session.scene().switches.contains(&(switch, on));
+            return !run.session.snapshot().switches.contains(&(switch, on));
         }
 
         let scenario = run.session.scenario();
@@ -199,13 +199,13 @@ impl ProtocolExperiments {
         }
         if comparison.measure == Some(Measure::Quorum) {
             // Removing a defence matters if the quorum survives, and adding one if it does not.
-            let has_quorum = fault.targets.len() <= usize::from(scenario.bound().down);
+            let has_quorum = fault.targets.len() <= usize::from(scenario.bound().crashed);
             return has_quorum == comparison.removes && change.apply(scenario).is_some();
         }
         match change {
             // Another protocol helps only if it tolerates a Byzantine node at this cluster size.
             Change::Algorithm(_) => {
-                change.apply(scenario).is_some_and(|changed| changed.bound().liars > 0)
+                change.apply(scenario).is_some_and(|changed| changed.bound().byzantine > 0)
             }
             _ => true,
         }
@@ -229,7 +229,7 @@ fn targets_only_leader(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
 
 /// Returns a fault that targets whichever node is the leader, in place of an address.
 fn retargeted_at_leader(spec: &FaultSpec) -> FaultSpec {
-    spec.clone().aimed(|_| Some(Target::Leader))
+    spec.clone().with_resolved_targets(|_| Some(Target::Leader))
 }
 
 impl LabExperiment {

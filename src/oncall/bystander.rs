@@ -275,7 +275,7 @@ struct DroppedMessage {
 
 impl DroppedMessage {
     fn of(record: &Record) -> Option<DroppedMessage> {
-        let EventKind::Withheld { from, detail, why: reason } = record.what else { return None };
+        let EventKind::Dropped { from, detail, why: reason } = record.what else { return None };
         let sender = Some(from);
         let receiver = record.who;
         match detail.kind.nature {

@@ -199,7 +199,7 @@ impl HarmLog {
 
         match record.what {
             // A fault has taken effect, so later latencies do not belong to the baseline.
-            EventKind::Pulled { .. } => {
+            EventKind::PrimitiveApplied { .. } => {
                 if let Some(baseline) = &mut self.baseline_latency {
                     baseline.freeze();
                 }
@@ -215,7 +215,7 @@ impl HarmLog {
             EventKind::Client(ClientReport::Returned { call, outcome, .. }) => {
                 self.end_request(call, Some(outcome), record.at);
             }
-            EventKind::Client(ClientReport::GaveUp { call, .. }) => {
+            EventKind::Client(ClientReport::Abandoned { call, .. }) => {
                 self.end_request(call, None, record.at);
             }
             _ => {}

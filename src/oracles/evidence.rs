@@ -81,11 +81,11 @@ fn has_recovered(truth: &GroundTruth, now: Instant) -> bool {
     let (mut ended, mut succeeded) = (0, 0);
     for request in truth.history().recent() {
         // A request without a response has ended by its deadline.
-        let ended_at = request.returned.map_or(request.called_at + deadline, |(at, _)| at);
+        let ended_at = request.response.map_or(request.called_at + deadline, |(at, _)| at);
         if ended_at >= since {
             ended += 1;
             let is_success = |(_, outcome)| !truth.is_rejection(outcome);
-            succeeded += usize::from(request.returned.is_some_and(is_success));
+            succeeded += usize::from(request.response.is_some_and(is_success));
         }
     }
     succeeded > 0 && succeeded * 100 >= ended * RECOVERED_PERCENT
@@ -187,7 +187,7 @@ mod tests {
         let mut steps_that_end_in_a_decision = 0;
         for _ in 0..500 {
             assert!(session.step());
-            let truth = session.panel().truth();
+            let truth = session.oracles().truth();
             steps_that_end_in_a_decision += usize::from(truth.first_decided().is_some());
             let property = state_machine_safety::KIND.property;
             let missing = missing_evidence(property, truth, session.clock());

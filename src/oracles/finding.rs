@@ -7,8 +7,6 @@
 use std::fmt;
 
 use super::failures::windowed_slos::{SERVED, WHOLE};
-#[doc(hidden)]
-pub use crate::compat::types::oracles_finding::*;
 use crate::sim::rng::short;
 use crate::sim::{Address, CallId, EventId, Instant, Slot, Span};
 
@@ -29,7 +27,7 @@ pub enum Severity {
 
 impl Severity {
     /// Returns the severity's name in lowercase.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Severity::Deviation => "deviation",
             Severity::Breach => "breach",
@@ -222,7 +220,7 @@ pub struct Verdict {
     /// The id of the property, such as `"durable"`.
     pub property: &'static str,
     /// The severity of a violation.
-    pub grade: Severity,
+    pub severity: Severity,
     /// Whether this property has held, was violated, or is stalled.
     pub state: State,
     /// Time of the first violation.
@@ -238,11 +236,11 @@ impl Verdict {
     /// Returns whether progress stalled beyond the bound while faults were active, and then
     /// resumed.
     pub fn is_interrupted(&self) -> bool {
-        self.grade == Severity::Stall && self.state == State::Held && self.count > 0
+        self.severity == Severity::Stall && self.state == State::Held && self.count > 0
     }
 
     /// Returns the name of the state, or `interrupted` for a stall that ended.
-    pub fn word(&self) -> &'static str {
+    pub fn name(&self) -> &'static str {
         if self.is_interrupted() { "interrupted" } else { self.state.word() }
     }
 }

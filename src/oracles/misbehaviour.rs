@@ -8,7 +8,7 @@ use crate::sim::{Address, EventKind, FaultPrimitive, NodeSelector, Record};
 
 /// Returns the nodes that become Byzantine at this record.
 pub(super) fn newly_byzantine(record: &Record) -> &[Address] {
-    let EventKind::Pulled { lever: primitive, .. } = &record.what else { return &[] };
+    let EventKind::PrimitiveApplied { primitive, .. } = &record.what else { return &[] };
     match &**primitive {
         FaultPrimitive::Lie { node: NodeSelector::Only(nodes), .. } => nodes,
         _ => &[],
@@ -18,7 +18,7 @@ pub(super) fn newly_byzantine(record: &Record) -> &[Address] {
 /// Returns the nodes that this record turns into traitors, in the sense of the Byzantine generals
 /// problem: nodes that lie, or that omit or corrupt the messages that they send or receive.
 pub(super) fn new_traitors(record: &Record) -> &[Address] {
-    let EventKind::Pulled { lever: primitive, .. } = &record.what else { return &[] };
+    let EventKind::PrimitiveApplied { primitive, .. } = &record.what else { return &[] };
     match &**primitive {
         FaultPrimitive::Lie { node: NodeSelector::Only(nodes), .. }
         | FaultPrimitive::Omit { node: NodeSelector::Only(nodes), .. }

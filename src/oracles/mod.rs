@@ -39,10 +39,6 @@ pub use oracle_set::{ACTIVE_FINDINGS_MAX, OracleSet};
 pub use state::client_history::{History, Operation};
 pub use state::ground_truth::GroundTruth;
 
-#[doc(hidden)]
-pub use crate::compat::modules::oracles::*;
-#[doc(hidden)]
-pub use crate::compat::types::oracles::*;
 use display_names::Property;
 
 use crate::sim::{
@@ -143,21 +139,23 @@ impl Subscriptions {
             }
             EventKind::Sent { .. }
             | EventKind::Delivered { .. }
-            | EventKind::Withheld { .. }
+            | EventKind::Dropped { .. }
             | EventKind::Fired { .. }
             | EventKind::Call(_)
             | EventKind::Saved { .. }
             | EventKind::Synced { .. } => Subscriptions::NOTHING,
             EventKind::Noted(event) => Subscriptions::of_protocol_event(event),
             EventKind::Client(
-                ClientReport::Saw(_) | ClientReport::Watches { .. } | ClientReport::Judged { .. },
+                ClientReport::Saw(_)
+                | ClientReport::Watches { .. }
+                | ClientReport::HealthChanged { .. },
             ) => Subscriptions::VIEWS,
             // Monitors report their probes in the same form as clients report requests.
             EventKind::Client(_) => match record.who {
                 Some(Address::Monitor(_)) => Subscriptions::PROBES,
                 _ => Subscriptions::CALLS,
             },
-            EventKind::Life(_) | EventKind::Booted => Subscriptions::LIVES,
+            EventKind::StateChanged(_) | EventKind::Booted => Subscriptions::LIVES,
             _ => Subscriptions::REST,
         }
     }
@@ -165,14 +163,14 @@ impl Subscriptions {
     const fn of_protocol_event(event: &ProtocolEvent) -> Subscriptions {
         match event {
             ProtocolEvent::Role { .. } => Subscriptions::ROLES,
-            ProtocolEvent::Holds(_) | ProtocolEvent::Superseded(_) | ProtocolEvent::Found(_) => {
-                Subscriptions::COPIES
-            }
+            ProtocolEvent::ValueStored(_)
+            | ProtocolEvent::Superseded(_)
+            | ProtocolEvent::Found(_) => Subscriptions::COPIES,
             ProtocolEvent::Voted { .. } | ProtocolEvent::Prepared { .. } => Subscriptions::VOTES,
             ProtocolEvent::Decided { .. } => Subscriptions::DECISIONS,
-            ProtocolEvent::Suspects(_) | ProtocolEvent::Trusts(_) | ProtocolEvent::Buries(_) => {
-                Subscriptions::SUSPICIONS
-            }
+            ProtocolEvent::Suspects(_)
+            | ProtocolEvent::Trusts(_)
+            | ProtocolEvent::DeclaredDead(_) => Subscriptions::SUSPICIONS,
             ProtocolEvent::Accuses { .. } => Subscriptions::EVIDENCE,
             ProtocolEvent::Appended { .. }
             | ProtocolEvent::Truncated { .. }
@@ -182,11 +180,11 @@ impl Subscriptions {
             | ProtocolEvent::TransactionVoted { .. }
             | ProtocolEvent::TransactionEnded { .. } => Subscriptions::TRANSACTIONS,
             ProtocolEvent::Overloaded { .. }
-            | ProtocolEvent::Taken { .. }
-            | ProtocolEvent::Relieved => Subscriptions::LOAD,
+            | ProtocolEvent::PoolExhausted { .. }
+            | ProtocolEvent::OverloadCleared => Subscriptions::LOAD,
             ProtocolEvent::Contained { .. }
             | ProtocolEvent::Impaired { .. }
-            | ProtocolEvent::Mended { .. }
+            | ProtocolEvent::Recovered { .. }
             | ProtocolEvent::Repairs
             | ProtocolEvent::Instance(_)
             | ProtocolEvent::Other(..) => Subscriptions::REST,
@@ -267,21 +265,15 @@ pub trait Oracle: Send + Sync + Debug {
     /// By default it does, which suits a time bound that applies regardless of faults. An oracle
     /// that allows time for recovery returns `true` only if the cluster has already failed to
     /// recover once in this run.
-    fn unforgiven(&self, now: Instant) -> bool {
+    fn stalled_during_recovery(&self, now: Instant) -> bool {
         self.stalled(now)
     }
 
     /// Returns a violation that arose by `now` only because time passed, such as an overdue
     /// request. `observe` runs only when a trace record arrives, so it has not reported this
     /// violation.
-    fn unended(&self, _now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, _truth: &GroundTruth, _now: Instant) -> Option<Finding> {
         None
-    }
-
-    /// Like [`Oracle::unended`], for an oracle that needs the ground truth to find the violation.
-    #[doc(hidden)]
-    fn unended_in(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
-        self.unended(now)
     }
 
     /// Returns whether later events have shown that all findings so far were premature. They then
@@ -297,12 +289,12 @@ pub trait Oracle: Send + Sync + Debug {
     }
 
     /// Returns the severity of a violation.
-    fn grade(&self) -> Severity {
+    fn severity(&self) -> Severity {
         self.kind().grade
     }
 
     /// Returns a one-sentence statement of the property, with its source.
-    fn says(&self) -> &'static str {
+    fn statement(&self) -> &'static str {
         self.kind().says
     }
 }

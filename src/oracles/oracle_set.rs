@@ -149,13 +149,13 @@ impl OracleSet {
     }
 
     /// Lists the properties whose findings so far no longer count.
-    pub(crate) fn retracted(&self) -> SmallVec<[&'static str; 2]> {
+    pub(crate) fn retracted(&self) -> SmallVec<&'static str, 2> {
         let retracted = self.states.iter().filter(|state| state.oracle.has_retracted());
         retracted.map(|state| state.oracle.property()).collect()
     }
 
     /// Returns whether a finding with this property and subject is active.
-    pub fn stands(&self, property: &str, subject: Subject) -> bool {
+    pub fn is_active(&self, property: &str, subject: Subject) -> bool {
         self.active_findings()
             .any(|finding| finding.property == property && finding.subject == subject)
     }
@@ -229,7 +229,7 @@ impl OracleState {
     }
 
     fn checks_liveness(&self) -> bool {
-        self.oracle.grade() == Severity::Stall
+        self.oracle.severity() == Severity::Stall
     }
 
     /// Judges a liveness property by whether the run counts as stalled now.
@@ -261,7 +261,7 @@ impl OracleState {
         }
         // The cluster still has time to recover, for example from a leader crash a moment ago. The
         // stall counts only if the oracle insists, as it does after an earlier failure to recover.
-        self.oracle.unforgiven(now)
+        self.oracle.stalled_during_recovery(now)
     }
 
     /// Returns the first finding that was raised. If there is none, looks for a violation that
@@ -269,14 +269,14 @@ impl OracleState {
     fn first_violation(&self, truth: &GroundTruth, now: Instant) -> Option<Finding> {
         match self.first.as_deref() {
             Some(first) => Some(first.clone()),
-            None => self.oracle.unended_in(truth, now),
+            None => self.oracle.overdue_finding(truth, now),
         }
     }
 
     fn new_verdict(&self, state: State, first: Option<Finding>, count: u64) -> Verdict {
         let at = first.as_ref().map(|finding| finding.at);
-        let grade = self.oracle.grade();
-        Verdict { property: self.oracle.property(), grade, state, at, first, count }
+        let severity = self.oracle.severity();
+        Verdict { property: self.oracle.property(), severity, state, at, first, count }
     }
 
     fn has_unreported_stall(&self, now: Instant) -> bool {

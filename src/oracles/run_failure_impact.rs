@@ -7,7 +7,7 @@
 //!
 //! | To | Call |
 //! |---|---|
-//! | Process a trace record | [`FailureImpact::hear`] |
+//! | Process a trace record | [`FailureImpact::observe`] |
 //! | End the run | [`FailureImpact::close`] |
 //! | Find another run's failures, at the same requests or nodes | [`FailureImpact::same`] |
 //! | Find failures of a similar kind within a period | [`FailureImpact::like`] |
@@ -104,7 +104,7 @@ pub struct FailureImpact {
 
 impl FailureImpact {
     /// Processes a record and the signals that it caused.
-    pub fn hear(&mut self, record: &Record, signals: &[Signal]) {
+    pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
         match &record.what {
             EventKind::Client(ClientReport::Called { call, .. }) => {
                 self.request_start_times.insert((call.client, call.serial), record.at);
@@ -118,7 +118,7 @@ impl FailureImpact {
                 }
                 self.response_count += 1;
             }
-            EventKind::Pulled { fault, lever: primitive } => {
+            EventKind::PrimitiveApplied { fault, primitive } => {
                 self.extend_fault(*fault, primitive, record.at);
             }
             EventKind::Healed(fault) => {
@@ -127,7 +127,7 @@ impl FailureImpact {
                 }
             }
             EventKind::Noted(ProtocolEvent::Role { role, .. }) => match record.who {
-                Some(node) if role.leads() => {
+                Some(node) if role.is_leading() => {
                     self.leaders.insert(node);
                 }
                 Some(node) => {
@@ -151,7 +151,7 @@ impl FailureImpact {
             until: Instant(u64::MAX),
             affected_leader: false,
         });
-        let targets = primitive.held().unwrap_or_default();
+        let targets = primitive.targets().unwrap_or_default();
         extent.nodes.extend(targets.iter().filter(|target| target.is_node()));
         extent.affected_leader |= !extent.nodes.is_disjoint(&self.leaders);
     }
@@ -258,7 +258,7 @@ impl FailureImpact {
     }
 
     /// Returns whether `fault` affected a leader.
-    pub fn struck_leader(&self, fault: FaultId) -> bool {
+    pub fn affected_leader(&self, fault: FaultId) -> bool {
         self.fault_extents.get(&fault).is_some_and(|extent| extent.affected_leader)
     }
 

@@ -75,10 +75,10 @@ fn record(index: u32, line: &str, asked: &mut RequestedOps) -> Record {
     let what = match who {
         Err(fault) if *verb == "injected" => EventKind::Injected(FaultId(fault)),
         Err(fault) if *verb == "targets" => applied_primitive(fault, rest[0], |node| {
-            FaultPrimitive::Omit { node, way: Direction::Send, rate: Rate::ALWAYS }
+            FaultPrimitive::Omit { node, direction: Direction::Send, rate: Rate::ALWAYS }
         }),
         Err(fault) if *verb == "turns" => applied_primitive(fault, rest[0], |node| {
-            FaultPrimitive::Lie { node, lie: Lie::Tell { says: LieKind::Contrary, to: None } }
+            FaultPrimitive::Lie { node, lie: Lie::Forge { kind: LieKind::Opposite, to: None } }
         }),
         Err(fault) => EventKind::Healed(FaultId(fault)),
         Ok(_) if matches!(*verb, "saw" | "missed" | "watches" | "judges") => {
@@ -95,13 +95,13 @@ fn record(index: u32, line: &str, asked: &mut RequestedOps) -> Record {
                 let (key, value) = (number(rest[0]), number(rest[1]));
                 EventKind::Missing([MissingValue { key, value, remaining }].into())
             }
-            "up" => EventKind::Life(ProcessState::Up),
-            "paused" => EventKind::Life(ProcessState::Paused),
-            "down" => EventKind::Life(ProcessState::Down),
+            "up" => EventKind::StateChanged(ProcessState::Up),
+            "paused" => EventKind::StateChanged(ProcessState::Paused),
+            "down" => EventKind::StateChanged(ProcessState::Down),
             _ => EventKind::Noted(parse_protocol_event(verb, rest)),
         },
     };
-    let (at, because) = (Instant(number(ms) * 1_000), smallvec::SmallVec::new());
+    let (at, because) = (Instant(number(ms) * 1_000), crate::sim::trace::Causes::new());
     Record { at, id: EventId(index), who: who.ok(), because, what }
 }
 
@@ -111,7 +111,7 @@ fn applied_primitive(
     primitive: impl FnOnce(NodeSelector) -> FaultPrimitive,
 ) -> EventKind {
     let node = NodeSelector::Only(vec![target.parse().expect("an address")]);
-    EventKind::Pulled { fault: FaultId(fault), lever: primitive(node).into() }
+    EventKind::PrimitiveApplied { fault: FaultId(fault), primitive: primitive(node).into() }
 }
 
 /// Parses a health observation by a user or a monitor. Durations are in milliseconds.
@@ -126,7 +126,7 @@ fn health_report(verb: &str, rest: &[&str]) -> ClientReport {
         }
         "watches" if rest[0] == "ping" => ClientReport::Watches { probe: "ping", within: span() },
         "watches" => ClientReport::Watches { probe: "deep", within: span() },
-        _ => ClientReport::Judged { node: node(), healthy: rest[1] == "well", by: "ping" },
+        _ => ClientReport::HealthChanged { node: node(), healthy: rest[1] == "well", by: "ping" },
     }
 }
 
@@ -171,8 +171,8 @@ fn parse_protocol_event(verb: &str, rest: &[&str]) -> ProtocolEvent {
             let slot = |word: &&str| word.split_once(':').map(|(epoch, what)| entry(epoch, what));
             ProtocolEvent::Restored(rest.iter().filter_map(slot).collect())
         }
-        "buries" => ProtocolEvent::Buries(who(0)),
-        "holds" => ProtocolEvent::Holds(parse_stored_version(rest[0], rest[1], rest[2])),
+        "buries" => ProtocolEvent::DeclaredDead(who(0)),
+        "holds" => ProtocolEvent::ValueStored(parse_stored_version(rest[0], rest[1], rest[2])),
         "finds" => {
             let copies = rest.iter().map(|word| word.split(':').collect::<Vec<_>>());
             ProtocolEvent::Found(
@@ -203,7 +203,7 @@ fn parse_protocol_event(verb: &str, rest: &[&str]) -> ProtocolEvent {
             ProtocolEvent::TransactionEnded { transaction: transaction(rest[0]), commit: false }
         }
         "overflows" => ProtocolEvent::Overloaded { waiting: at(0) },
-        "has-room" => ProtocolEvent::Relieved,
+        "has-room" => ProtocolEvent::OverloadCleared,
         _ => panic!("no node does this: {verb}"),
     }
 }
@@ -236,7 +236,7 @@ fn parse_client_report(
         return ClientReport::Retried { call, to: Address::Node(1) };
     }
     match (verb, rest.get(1).copied()) {
-        ("gives-up", _) => ClientReport::GaveUp { call, op },
+        ("gives-up", _) => ClientReport::Abandoned { call, op },
         (_, Some("ok")) => ClientReport::Returned { call, op, outcome: Outcome::Written },
         (_, Some("refused")) => ClientReport::Returned { call, op, outcome: Outcome::Refused },
         (_, answer) => {

@@ -156,7 +156,7 @@ impl Entry {
     /// gets the shorter introduction from its `Entry`.
     #[cfg(any(test, feature = "terminal"))]
     pub(crate) fn how_it_works(&self) -> &'static str {
-        self.overview().map_or(self.ordinary, |overview| overview.how_it_works)
+        self.overview().map_or(self.introduction, |overview| overview.how_it_works)
     }
 
     fn overview(&self) -> Option<&'static Overview> {
@@ -171,7 +171,7 @@ mod tests {
     #[test]
     fn every_protocol_has_an_overview_of_three_sentences() {
         for entry in PROTOCOLS {
-            assert_ne!(entry.how_it_works(), entry.ordinary, "{}", entry.name);
+            assert_ne!(entry.how_it_works(), entry.introduction, "{}", entry.name);
             assert_eq!(entry.how_it_works().matches('.').count(), 3, "{}", entry.name);
         }
     }

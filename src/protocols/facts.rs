@@ -209,7 +209,7 @@ impl TimerPurpose {
         const CLIENT_TIMERS: [(&str, TimerPurpose); 4] = [
             (ClientTimer::Next.name(), TimerPurpose::Arrival),
             (ClientTimer::Extra.name(), TimerPurpose::Arrival),
-            (ClientTimer::Patience { serial: 0 }.name(), TimerPurpose::Attempt),
+            (ClientTimer::AttemptTimeout { serial: 0 }.name(), TimerPurpose::Attempt),
             (ClientTimer::Retry { serial: 0 }.name(), TimerPurpose::Retry),
         ];
         let protocol_timers = ALL.iter().flat_map(|(_, facts)| facts.timers);
@@ -313,7 +313,7 @@ impl Notice {
         let EventKind::Noted(event) = &record.what else { return None };
         let (blamed, sign) = match *event {
             ProtocolEvent::Suspects(node) => (node, Sign::Suspects),
-            ProtocolEvent::Buries(node) => (node, Sign::DeclaresDead),
+            ProtocolEvent::DeclaredDead(node) => (node, Sign::DeclaresDead),
             ProtocolEvent::Accuses { culprit, .. } => (culprit, Sign::HoldsEvidence),
             ProtocolEvent::Contained { by: CHECKSUM | SCRUB, from } => {
                 (from, Sign::DetectsCorruption)

@@ -134,7 +134,7 @@ impl MessageFacts {
         };
 
         // Each protocol has its own word for the epoch, such as `term`, and names the field so.
-        let has_epoch = message.kind.fields.first() == Some(&entry.words.epoch);
+        let has_epoch = message.kind.fields.first() == Some(&entry.terminology.epoch);
         MessageFacts {
             label: (facts.label)(message, cause),
             epoch: has_epoch.then_some(message.values[0]),

@@ -35,10 +35,6 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::compat::modules::protocols::*;
-#[doc(hidden)]
-pub use crate::compat::types::protocols::*;
 use crate::sim::{MessageKind, Span, SpanRange, Terminology};
 
 /// A protocol and its settings: the value of `protocol:` in a scenario file.
@@ -147,27 +143,27 @@ pub struct Entry {
     /// The name used on the command line.
     pub name: &'static str,
     /// Aliases for `name`.
-    pub also: &'static [&'static str],
+    pub aliases: &'static [&'static str],
     /// A one-line description.
     pub title: &'static str,
     /// The faults that the protocol tolerates.
-    pub bears: &'static str,
+    pub tolerates: &'static str,
     /// The faults that break the protocol, and their effects.
-    pub breaks: &'static str,
+    pub fails_under: &'static str,
     /// A one- or two-sentence introduction to how the protocol works when there are no faults.
-    pub ordinary: &'static str,
+    pub introduction: &'static str,
     /// The protocol's own names for the generic `NodeStatus` fields, such as "term" or "view" for
     /// the epoch.
-    pub words: Terminology,
+    pub terminology: Terminology,
     /// A citation of the original publication.
     pub source: &'static str,
     /// The supported cluster sizes.
     pub nodes: RangeInclusive<u64>,
     /// Descriptions of what a Byzantine node sends, one for each `LieKind` in the order `Contrary`,
     /// `Value`, `Denial`.
-    pub lies: [&'static str; 3],
+    pub byzantine_behaviours: [&'static str; 3],
     /// The names of the properties that the oracles (property checkers) check for this protocol.
-    pub judged: &'static [&'static str],
+    pub properties: &'static [&'static str],
     /// The message types that the protocol's nodes exchange.
     pub messages: &'static [&'static MessageKind],
     /// Creates the protocol's default configuration.
@@ -195,7 +191,7 @@ pub static PROTOCOLS: &[&Entry] = &[
 
 /// Looks up a protocol by name or alias.
 pub fn find(name: &str) -> Option<&'static Entry> {
-    PROTOCOLS.iter().copied().find(|entry| entry.name == name || entry.also.contains(&name))
+    PROTOCOLS.iter().copied().find(|entry| entry.name == name || entry.aliases.contains(&name))
 }
 
 /// Looks up a protocol by name or alias.
@@ -283,14 +279,14 @@ mod tests {
     fn names_are_unique_and_default_specs_are_valid() {
         let mut names = BTreeSet::new();
         for entry in PROTOCOLS {
-            for name in entry.also.iter().chain([&entry.name]) {
+            for name in entry.aliases.iter().chain([&entry.name]) {
                 assert!(names.insert(*name), "{name}");
                 assert_eq!(find(name).map(|found| found.name), Some(entry.name));
             }
             let made = (entry.make)();
             assert_eq!(made.entry().name, entry.name);
             assert_eq!(made.check(4.max(*entry.nodes.start() as u16)), Ok(()), "{}", entry.name);
-            for text in [entry.bears, entry.breaks, entry.ordinary, entry.source] {
+            for text in [entry.tolerates, entry.fails_under, entry.introduction, entry.source] {
                 assert!(!text.is_empty(), "{}", entry.name);
             }
         }

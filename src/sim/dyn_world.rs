@@ -71,7 +71,7 @@ pub trait Sim: Debug + Send + Sync {
 
     /// Returns the pressure on a service: how much of its capacity is in use. Returns `None` if the
     /// node is not a service.
-    fn pressure(&self, _node: Address) -> Option<Utilisation> {
+    fn utilisation(&self, _node: Address) -> Option<Utilisation> {
         None
     }
 

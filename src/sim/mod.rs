@@ -72,8 +72,8 @@ pub use protocol::service_events::{
 pub use protocol::signatures::{ByzantineSigner, LieKind, Signed};
 pub use protocol::trace_events::{ProtocolEvent, Role, Slot, StoredVersion};
 pub use protocol::{
-    Asks, Calls, Effect, Enumerable, Event, Flip, LogRow, MessageClass, MessageKind,
-    MessageSummary, NodeStatus, Protocol, Report, Terminology, TimerKind, WriteId,
+    Effect, Enumerable, Event, Flip, LogRow, MessageClass, MessageKind, MessageSummary, NodeStatus,
+    Protocol, Recipients, Report, RequestRouting, Terminology, TimerKind, WriteId,
 };
 pub use state_views::{
     Flight, Inspection, NodeSnapshot, Pool, RunningTimer, Utilisation, WorldSnapshot,
@@ -83,8 +83,3 @@ pub use trace::{
     CausalParent, DropReason, EventId, EventKind, MissingValue, Record, TraceLevel, TraceSink,
 };
 pub use typed_world::{Setup, World};
-
-#[doc(hidden)]
-pub use crate::compat::modules::sim::*;
-#[doc(hidden)]
-pub use crate::compat::types::sim::*;

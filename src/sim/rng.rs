@@ -10,8 +10,6 @@ use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
 use super::time::{Rate, Span};
-#[doc(hidden)]
-pub use crate::compat::types::sim_rng::*;
 
 /// The key from which an event's random values are derived. It is a hash of two values: the
 /// identity of the parent event that caused this event, and this event's index among the parent's

@@ -9,19 +9,17 @@ use super::model::node_runtime_state::{CrashDurability, ProcessState};
 use super::protocol::{MessageSummary, NodeStatus, Report};
 use super::time::{Instant, Span};
 use super::trace::EventId;
-#[doc(hidden)]
-pub use crate::compat::types::sim_snapshot::*;
 
 /// The state of a node as the simulator sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeSnapshot {
     pub address: Address,
     /// The status summary that the node reports. For a node that is down, its last report.
-    pub glance: NodeStatus,
+    pub status: NodeStatus,
     /// Process state: up, paused or down.
-    pub life: ProcessState,
+    pub process_state: ProcessState,
     /// Durability mode: which disk writes survive a crash.
-    pub mood: CrashDurability,
+    pub durability: CrashDurability,
     /// Number of writes not yet synced to disk.
     pub unsynced: u64,
     /// Number of events queued because the node is busy or paused.
@@ -39,29 +37,29 @@ pub struct NodeSnapshot {
 impl NodeSnapshot {
     /// Returns the role, epoch and log length that the node last reported.
     pub(crate) const fn status(&self) -> &NodeStatus {
-        &self.glance
+        &self.status
     }
 
     pub(crate) const fn process_state(&self) -> ProcessState {
-        self.life
+        self.process_state
     }
 
     /// Returns whether the node is neither paused nor crashed.
     pub(crate) const fn is_running(&self) -> bool {
-        matches!(self.life, ProcessState::Up)
+        matches!(self.process_state, ProcessState::Up)
     }
 
     pub(crate) const fn is_paused(&self) -> bool {
-        matches!(self.life, ProcessState::Paused)
+        matches!(self.process_state, ProcessState::Paused)
     }
 
     pub(crate) const fn is_crashed(&self) -> bool {
-        matches!(self.life, ProcessState::Down)
+        matches!(self.process_state, ProcessState::Down)
     }
 
     /// Returns which disk writes survive a crash.
     pub(crate) const fn durability(&self) -> CrashDurability {
-        self.mood
+        self.durability
     }
 }
 
@@ -73,7 +71,7 @@ pub struct Flight {
     /// The receiver.
     pub to: Address,
     /// Summary of the message.
-    pub detail: MessageSummary,
+    pub summary: MessageSummary,
     /// When the message was sent.
     pub sent_at: Instant,
     /// When the message is scheduled to arrive.
@@ -103,7 +101,7 @@ pub struct WorldSnapshot {
     /// The nodes, in index order.
     pub nodes: Vec<NodeSnapshot>,
     /// Each node's location in the topology. Never changes during a run.
-    pub places: Arc<[NodeLocation]>,
+    pub locations: Arc<[NodeLocation]>,
     /// Number of clients.
     pub clients: u16,
     /// Number of monitors.
@@ -121,7 +119,7 @@ impl WorldSnapshot {
     pub(crate) fn leader(&self) -> Option<Address> {
         self.nodes
             .iter()
-            .filter(|node| node.status().role.leads() && !node.is_crashed())
+            .filter(|node| node.status().role.is_leading() && !node.is_crashed())
             .max_by_key(|node| node.status().epoch)
             .map(|node| node.address)
     }
@@ -142,11 +140,11 @@ pub struct Utilisation {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Pool {
     /// Connections in use and pool size.
-    pub taken: (u64, u64),
+    pub in_use: (u64, u64),
     /// Number of calls waiting for a connection.
     pub waiting: u64,
     /// Instances of the dependency that receive no traffic because they fail their health check.
-    pub out: Vec<Address>,
+    pub ejected: Vec<Address>,
 }
 
 /// A timer that has been started and has not expired.

@@ -325,7 +325,7 @@ pub struct SpanRange(pub RangeInclusive<Span>);
 
 impl SpanRange {
     /// Creates a range from bounds in milliseconds.
-    pub fn millis(low: u64, high: u64) -> SpanRange {
+    pub const fn millis(low: u64, high: u64) -> SpanRange {
         SpanRange(Span::millis(low)..=Span::millis(high))
     }
 }

@@ -20,8 +20,6 @@ use super::protocol::decisions::Decision;
 use super::protocol::service_events::CallEvent;
 use super::protocol::trace_events::ProtocolEvent;
 use super::time::Instant;
-#[doc(hidden)]
-pub use crate::compat::types::sim_trace::*;
 
 /// The zero-based index of a trace record in its run. 32 bits suffice, because a run ends before it
 /// reaches 2^32 records.
@@ -54,7 +52,55 @@ impl CausalParent {
 }
 
 /// The causes of one record. There are usually few, so they are stored inline.
-pub type Causes = SmallVec<[CausalParent; 2]>;
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Causes(SmallVec<CausalParent, 2>);
+
+impl Causes {
+    #[inline]
+    pub const fn new() -> Causes {
+        Causes(SmallVec::new())
+    }
+
+    #[inline]
+    pub fn from_slice(parents: &[CausalParent]) -> Causes {
+        Causes(SmallVec::from(parents))
+    }
+
+    #[inline]
+    pub fn push(&mut self, parent: CausalParent) {
+        self.0.push(parent);
+    }
+}
+
+impl std::ops::Deref for Causes {
+    type Target = [CausalParent];
+
+    #[inline]
+    fn deref(&self) -> &[CausalParent] {
+        &self.0
+    }
+}
+
+impl FromIterator<CausalParent> for Causes {
+    fn from_iter<I: IntoIterator<Item = CausalParent>>(parents: I) -> Causes {
+        Causes(parents.into_iter().collect())
+    }
+}
+
+impl Extend<CausalParent> for Causes {
+    fn extend<I: IntoIterator<Item = CausalParent>>(&mut self, parents: I) {
+        self.0.extend(parents);
+    }
+}
+
+impl<'a> IntoIterator for &'a Causes {
+    type Item = &'a CausalParent;
+    type IntoIter = std::slice::Iter<'a, CausalParent>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.iter()
+    }
+}
 
 /// Why a message did not arrive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -95,7 +141,7 @@ impl EventKind {
         fault: FaultId,
         primitive: Arc<FaultPrimitive>,
     ) -> EventKind {
-        EventKind::Pulled { fault, lever: primitive }
+        EventKind::PrimitiveApplied { fault, primitive }
     }
 
     /// Returns the leg of a call if this event sends a request or delivers a response. Meaningful
@@ -134,7 +180,7 @@ pub enum EventKind {
         detail: MessageSummary,
     },
     /// A message was dropped. The trace record is attributed to the intended receiver.
-    Withheld {
+    Dropped {
         /// The sender of the dropped message.
         from: Address,
         /// Summary of the message.
@@ -150,12 +196,12 @@ pub enum EventKind {
     /// A disk write was issued.
     Saved {
         /// Sequence number of the write.
-        ticket: u64,
+        write_id: u64,
     },
     /// The disk acknowledged all writes up to a sequence number.
     Synced {
         /// Sequence number of the last acknowledged write.
-        ticket: u64,
+        write_id: u64,
     },
     /// A crash lost disk writes: either the unsynced ones or the whole disk.
     Forgot {
@@ -167,7 +213,7 @@ pub enum EventKind {
     /// A bit flipped silently.
     Corrupted {
         /// Where the bit flipped: in memory, on disk, in transit or in the CPU.
-        spot: CorruptionSite,
+        site: CorruptionSite,
     },
     /// A node reported a protocol event.
     Noted(ProtocolEvent),
@@ -177,16 +223,16 @@ pub enum EventKind {
     /// A client or monitor recorded an event, such as the start or end of a request.
     Client(ClientReport),
     /// A node crashed, paused, restarted or resumed, and is now in this state.
-    Life(ProcessState),
+    StateChanged(ProcessState),
     /// A fault was injected. It may stay dormant until it affects something.
     Injected(FaultId),
     /// A fault primitive (one low-level effect of a fault, such as cutting a link) was applied to
     /// its target nodes.
-    Pulled {
+    PrimitiveApplied {
         /// The fault that the primitive belongs to.
         fault: FaultId,
         /// The primitive that was applied.
-        lever: Arc<FaultPrimitive>,
+        primitive: Arc<FaultPrimitive>,
     },
     /// A fault was healed.
     Healed(FaultId),
@@ -239,7 +285,7 @@ pub enum TraceLevel {
 #[derive(Clone, Debug, Default)]
 pub struct TraceSink {
     /// The trace level: which records are retained.
-    pub keep: TraceLevel,
+    pub level: TraceLevel,
     /// The retained trace records. They accumulate here until the owner of the sink removes them.
     pub records: Vec<Record>,
 }
@@ -247,7 +293,7 @@ pub struct TraceSink {
 impl TraceSink {
     /// Creates an empty sink with the given trace level.
     pub fn new(level: TraceLevel) -> TraceSink {
-        TraceSink { keep: level, records: Vec::new() }
+        TraceSink { level, records: Vec::new() }
     }
 }
 

@@ -154,8 +154,8 @@ impl<P: Protocol, C: Client> Sim for World<P, C> {
         self.kernel.timers(node)
     }
 
-    fn pressure(&self, node: Address) -> Option<Utilisation> {
-        self.kernel.pressure(node)
+    fn utilisation(&self, node: Address) -> Option<Utilisation> {
+        self.kernel.utilisation(node)
     }
 
     fn fork(&self) -> Box<dyn Sim> {

@@ -5,9 +5,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::english;
 
-#[doc(hidden)]
-pub use crate::compat::types::talks_audience_votes::*;
-
 /// Maximum number of votes for an answer: more than any hall has seats.
 pub const VOTES_MAX: u32 = 100_000;
 

@@ -3,22 +3,16 @@
 //! A talk file is RON. It lists *runs*, each a scenario and a seed, and *steps*, each of which
 //! plays a part of one run and then shows a caption. That is version 1. A file of version 2 lists
 //! slides instead, and the `deck` module converts it into the same types.
-//!
-//! Several Rust fields have older names than in the file: `beats` is `steps`, `words` is `terms`,
-//! `asks` is `poll`, `does` is `actions`, `says` is `caption`, `shows` is `verdict`, and `takes` is
-//! `duration`.
 
 use serde::{Deserialize, Serialize};
 
 use super::{deck, validate};
-#[doc(hidden)]
-pub use crate::compat::types::talks_format::*;
 use crate::lab::Homework;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::{overrides, revisions};
 use crate::lab::{Problem, Report, RunCommand, Scenario, read_ron};
 use crate::lessons::format::ScenarioRef;
-use crate::lessons::progress::checkpoint::Done;
+use crate::lessons::progress::checkpoint::TimedCommand;
 use crate::sim::Span;
 
 /// A lecture presented with faultlab.
@@ -31,13 +25,13 @@ pub struct Talk {
     pub goal: String,
     /// Terms that the audience may not know, with their definitions.
     #[serde(default)]
-    #[serde(rename(deserialize = "terms"), alias = "words")]
-    pub words: Vec<(String, String)>,
+    #[serde(alias = "words")]
+    pub terms: Vec<(String, String)>,
     /// The simulation runs that the talk's steps display.
     pub runs: Vec<Run>,
     /// The steps of the talk, in order.
-    #[serde(rename(deserialize = "steps"), alias = "beats")]
-    pub beats: Vec<TalkStep>,
+    #[serde(alias = "beats")]
+    pub steps: Vec<TalkStep>,
     /// An optional take-home exercise.
     #[serde(default)]
     pub homework: Option<Homework>,
@@ -73,7 +67,7 @@ pub struct Run {
     /// Recorded user commands with their times in microseconds, if the talk was generated from an
     /// existing run.
     #[serde(skip)]
-    pub acts: Vec<Done>,
+    pub commands: Vec<TimedCommand>,
 }
 
 /// One step of a talk. It starts at a given time in its run, optionally asks a question and applies
@@ -90,13 +84,13 @@ pub struct TalkStep {
     pub at: Span,
     /// A question for the audience, asked before the run continues.
     #[serde(default)]
-    #[serde(rename(deserialize = "poll"), alias = "asks")]
-    pub asks: Option<Question>,
+    #[serde(alias = "asks")]
+    pub poll: Option<Question>,
     /// Commands to apply to the run at the step's start time. That is a simulated time, so the
     /// result does not depend on when the speaker presses a key.
     #[serde(default)]
-    #[serde(rename(deserialize = "actions"), alias = "does")]
-    pub does: Vec<RunCommand>,
+    #[serde(alias = "does")]
+    pub actions: Vec<RunCommand>,
     /// The caption shown while the run plays, which tells the audience what to watch. If the step
     /// has a question, the question is shown instead.
     #[serde(default)]
@@ -117,19 +111,19 @@ pub struct TalkStep {
     #[serde(default)]
     pub beside: Vec<Variant>,
     /// Caption shown at the end of the step, in one or two sentences.
-    #[serde(rename(deserialize = "caption"), alias = "says")]
-    pub says: String,
+    #[serde(alias = "says")]
+    pub caption: String,
     /// The status headline that the run must display at the end of the step, such as `NO LEADER`.
     /// Case is ignored. If it is empty, any headline will do.
     #[serde(default)]
-    #[serde(rename(deserialize = "verdict"), alias = "shows")]
-    pub shows: String,
+    #[serde(alias = "shows")]
+    pub verdict: String,
     /// Speaker notes. A rehearsal reports steps that have none.
     #[serde(default)]
     pub notes: String,
     /// Planned speaking time for the step.
-    #[serde(rename(deserialize = "duration"), alias = "takes")]
-    pub takes: Span,
+    #[serde(alias = "takes")]
+    pub duration: Span,
 }
 
 /// An alternative run that a talk step shows side by side with its main run. It has the same seed
@@ -145,13 +139,13 @@ pub struct Variant {
     pub with: Option<String>,
     /// Commands that this variant of the run applies in place of the talk step's commands.
     #[serde(default)]
-    #[serde(rename(deserialize = "actions"), alias = "does")]
-    pub does: Option<Vec<RunCommand>>,
+    #[serde(alias = "does")]
+    pub actions: Option<Vec<RunCommand>>,
     /// The status headline, such as `NO LEADER`, that this variant of the run must display at the
     /// end of the step.
     #[serde(default)]
-    #[serde(rename(deserialize = "verdict"), alias = "shows")]
-    pub shows: String,
+    #[serde(alias = "shows")]
+    pub verdict: String,
 }
 
 /// How a run is displayed.
@@ -272,11 +266,11 @@ impl Talk {
     /// `index`. The variant's settings and commands are applied, and all later steps are removed.
     pub(crate) fn with_variant(&self, index: usize, variant: &Variant) -> Result<Talk, Problem> {
         let mut talk = self.clone();
-        talk.beats.truncate(index + 1);
+        talk.steps.truncate(index + 1);
 
-        let step = &mut talk.beats[index];
-        if let Some(commands) = &variant.does {
-            step.does.clone_from(commands);
+        let step = &mut talk.steps[index];
+        if let Some(commands) = &variant.actions {
+            step.actions.clone_from(commands);
         }
         if let Some(settings) = &variant.with
             && let Some(run) = talk.runs.iter_mut().find(|run| run.name == step.run)
@@ -287,8 +281,8 @@ impl Talk {
     }
 
     /// Returns the total planned speaking time.
-    pub fn takes(&self) -> Span {
-        Span(self.beats.iter().map(|step| step.takes.0).sum())
+    pub fn duration(&self) -> Span {
+        Span(self.steps.iter().map(|step| step.duration.0).sum())
     }
 }
 

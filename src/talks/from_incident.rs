@@ -48,8 +48,8 @@ pub(crate) fn build_talk(incident: &'static Incident) -> Talk {
     Talk {
         runs,
         discussion,
-        beats: steps,
-        words: incident.terms.0.clone(),
+        steps,
+        terms: incident.terms.0.clone(),
         ..empty_talk(incident.title.clone(), incident.summary.clone())
     }
 }
@@ -68,7 +68,7 @@ fn timeline_steps(baseline: &IncidentRun) -> Vec<TalkStep> {
         let question = if end > start { class_question(event, index) } else { None };
         let caption = if event.why.is_empty() { &event.details } else { &event.why };
         steps.push(TalkStep {
-            asks: question,
+            poll: question,
             until: Some(end),
             notes: format!("{} {}", event.details, event.why),
             ..caption_step(&event.id, start, caption)
@@ -113,7 +113,7 @@ fn what_if_step(baseline: &IncidentRun) -> Option<(Run, TalkStep)> {
     });
     let step = TalkStep {
         run: WHAT_IF_NAME.to_owned(),
-        asks: question,
+        poll: question,
         until: Some(Span(incident.end().0)),
         notes: description,
         ..caption_step(WHAT_IF_NAME, Span::ZERO, &rerun.what_if_result(&[index]))

@@ -10,7 +10,7 @@ use super::format::{Answer, Question, Run, Talk, TalkStep, View};
 use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::{RunCommand, Session};
 use crate::lessons::format::ScenarioRef;
-use crate::lessons::format::text_placeholders::Filling;
+use crate::lessons::format::text_placeholders::PlaceholderValues;
 use crate::lessons::{Input, Lesson, LessonProgress, LessonStep as Step, Tutor, format};
 use crate::sim::{Instant, Span};
 
@@ -27,7 +27,7 @@ const RUN_NAME: &str = "run";
 pub fn of_run(replay: &Replay) -> Result<Talk, ReplayError> {
     let reopened = replay.reopen()?;
     let replay_notes = reopened.notes();
-    let uses_manual_mode = replay.acts.iter().any(|(_, command)| command.sentence().is_some());
+    let uses_manual_mode = replay.commands.iter().any(|(_, command)| command.sentence().is_some());
     if uses_manual_mode {
         let talk = deck::of_script(reopened.session.to_script(), replay.seed);
         return Ok(Talk { replay_notes, ..talk });
@@ -37,10 +37,10 @@ pub fn of_run(replay: &Replay) -> Result<Talk, ReplayError> {
     let goal = "Review the actions in this run and their effects.".to_owned();
     // Once the user has acted, a title such as "…, no faults" may be false, so use a neutral one.
     let title =
-        if replay.acts.is_empty() { scenario.title.clone() } else { scenario.neutral_title() };
+        if replay.commands.is_empty() { scenario.title.clone() } else { scenario.neutral_title() };
     Ok(Talk {
         runs: vec![single_run(ScenarioRef::Inline(Box::new(scenario)), replay.seed)],
-        beats: command_steps(&title, &replay.acts, replay.clock),
+        steps: command_steps(&title, &replay.commands, replay.clock),
         replay_notes,
         ..empty_talk(title, goal)
     })
@@ -59,7 +59,7 @@ fn command_steps(title: &str, commands: &[(Instant, RunCommand)], end: Instant) 
         let name = format!("act-{}", index + 1);
         let caption = format!("User action at {at}: {}.", describe_command(command));
         steps.push(TalkStep {
-            does: vec![command.clone()],
+            actions: vec![command.clone()],
             // Play up to the next step, but at least until this command has taken effect.
             until: Some(start_of(index + 1).max(Span(at.0))),
             ..caption_step(&name, start_of(index), &caption)
@@ -97,7 +97,7 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
     let mut latest_session = session.clone();
     while !tutor.is_over() {
         let index = tutor.step_index();
-        if let Step::Predict(question) | Step::Quiz(question) = &lesson.beats[index] {
+        if let Step::Predict(question) | Step::Quiz(question) = &lesson.steps[index] {
             if let Some(previous) = pending {
                 previous.add_to(&mut talk, &latest_session);
             }
@@ -138,12 +138,8 @@ impl PendingQuestion {
         let name = format!("run-{}", talk.runs.len() + 1);
         let commands = end.commands().iter().map(|(at, command)| (at.0, command.clone())).collect();
         let scenario = ScenarioRef::Inline(Box::new(end.scenario().clone()));
-        talk.runs.push(Run {
-            name: name.clone(),
-            acts: commands,
-            ..single_run(scenario, end.seed())
-        });
-        talk.beats.push(TalkStep { run: name, until: Some(Span(end.clock().0)), ..self.step });
+        talk.runs.push(Run { name: name.clone(), commands, ..single_run(scenario, end.seed()) });
+        talk.steps.push(TalkStep { run: name, until: Some(Span(end.clock().0)), ..self.step });
     }
 }
 
@@ -158,8 +154,8 @@ fn is_continuation(later: &Session, earlier: &Session) -> bool {
 /// Builds the talk step that asks a lesson's question, filling the placeholders in its text with
 /// values from the run.
 fn question_step(question: &format::Question, tutor: &Tutor, session: &Session) -> TalkStep {
-    let filling = Filling {
-        marks: tutor.named_events(),
+    let filling = PlaceholderValues {
+        named_events: tutor.named_events(),
         seen: None,
         scenario: session.scenario(),
         seed: session.seed(),
@@ -173,7 +169,7 @@ fn question_step(question: &format::Question, tutor: &Tutor, session: &Session) 
     let poll = Question { question: fill(&question.question), answers: answers.collect() };
     let right_answer = poll.right().map_or("", |index| poll.answers[index].text());
     let step = caption_step(&question.name, Span(session.clock().0), right_answer);
-    TalkStep { asks: Some(poll), ..step }
+    TalkStep { poll: Some(poll), ..step }
 }
 
 /// Creates a step that only pauses at `at` and shows a caption.
@@ -182,17 +178,17 @@ pub(super) fn caption_step(name: &str, at: Span, caption: &str) -> TalkStep {
         name: name.to_owned(),
         run: RUN_NAME.to_owned(),
         at,
-        asks: None,
-        does: Vec::new(),
+        poll: None,
+        actions: Vec::new(),
         meanwhile: String::new(),
         until: None,
         view: View::default(),
         compares: Vec::new(),
         beside: Vec::new(),
-        says: caption.to_owned(),
-        shows: String::new(),
+        caption: caption.to_owned(),
+        verdict: String::new(),
         notes: String::new(),
-        takes: DEFAULT_STEP_TIME,
+        duration: DEFAULT_STEP_TIME,
     }
 }
 
@@ -204,7 +200,7 @@ pub(super) fn single_run(scenario: ScenarioRef, seed: u64) -> Run {
         with: None,
         seed,
         title: String::new(),
-        acts: Vec::new(),
+        commands: Vec::new(),
     }
 }
 
@@ -212,9 +208,9 @@ pub(super) fn empty_talk(title: String, goal: String) -> Talk {
     Talk {
         title,
         goal,
-        words: Vec::new(),
+        terms: Vec::new(),
         runs: Vec::new(),
-        beats: Vec::new(),
+        steps: Vec::new(),
         homework: None,
         discussion: Vec::new(),
         sources: Vec::new(),

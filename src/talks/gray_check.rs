@@ -12,7 +12,7 @@ use crate::sim::{EventId, Span};
 /// Any failure counts as gray if the health checks keep passing, even a stale read. This is broader
 /// than the gray-failure oracle, which detects only requests that time out or are often slow.
 pub(super) fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str> {
-    let truth = session.panel().truth();
+    let truth = session.oracles().truth();
     let monitors = truth.observed_health().monitors();
     let Some(detection_time) = monitors.iter().map(|monitor| monitor.within).max() else {
         return Some("the run has no health check");
@@ -30,7 +30,7 @@ pub(super) fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'
 
     let failures: Vec<&Verdict> = verdicts
         .iter()
-        .filter(|verdict| verdict.grade == Severity::Failure && verdict.state != State::Held)
+        .filter(|verdict| verdict.severity == Severity::Failure && verdict.state != State::Held)
         .collect();
     if failures.is_empty() {
         return Some("no client is affected before the run ends");
@@ -51,13 +51,13 @@ pub(super) fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'
 
 /// Returns whether a health check has reported any node as unhealthy, now or earlier.
 fn was_any_node_reported(session: &Session) -> bool {
-    let truth = session.panel().truth();
+    let truth = session.oracles().truth();
     let health = truth.observed_health();
     let now = session.clock();
     // `ill` is the current report. `Alarm` and `Detected` are the two states in which the health
     // check reports the node, while users see it as healthy and as unhealthy respectively.
     truth.members().flat_map(|(node, _)| health.of(node)).any(|(_, observed)| {
-        observed.ill
+        observed.is_unhealthy
             || observed.time_in(Cell::Alarm, now) > Span::ZERO
             || observed.time_in(Cell::Detected, now) > Span::ZERO
     })

@@ -26,15 +26,15 @@ use crate::sim::model::work_queue::CAPACITY_LIMIT;
 
 /// The result of grading a submitted run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Marked {
+pub struct GradedRun {
     /// Why the run does not solve the exercise, in sentences for the student, or `None` if it does.
-    pub lacks: Option<String>,
+    pub failure_reason: Option<String>,
     /// Number of user actions: injected faults and switch changes.
     pub faults: usize,
     /// A description of each user action.
-    pub how: Vec<String>,
+    pub actions: Vec<String>,
     /// Names of the violated properties.
-    pub broke: Vec<&'static str>,
+    pub violated: Vec<&'static str>,
     /// Whether the run diverges from the one that the student recorded.
     pub has_changed: bool,
 }
@@ -44,32 +44,42 @@ pub struct Marked {
 ///
 /// # Errors
 /// Fails if the replay cannot be opened.
-pub fn mark(replay: &Replay, homework: &Homework) -> Result<Marked, ReplayError> {
+pub fn mark(replay: &Replay, homework: &Homework) -> Result<GradedRun, ReplayError> {
     if !homework.accepts(&replay.scenario.scenario()?) {
         let required = &homework.scenario;
         let used = replay.name().map_or("another scenario".to_owned(), |name| format!("`{name}`"));
-        let lacks =
+        let failure_reason =
             format!("The exercise is about the scenario `{required}`, but the run uses {used}.");
         let faults = actions(replay).count();
-        return Ok(Marked { lacks: Some(lacks), faults, ..Marked::default() });
+        return Ok(GradedRun {
+            failure_reason: Some(failure_reason),
+            faults,
+            ..GradedRun::default()
+        });
     }
 
-    let Reopened { session, parted: divergence } = replay.reopen()?;
+    let Reopened { session, divergence } = replay.reopen()?;
     let how: Vec<String> = injected_faults(&session)
-        .map(|fault| fault_descriptions::broke(&session, &fault))
+        .map(|fault| fault_descriptions::describe_effect(&session, &fault))
         .chain(switch_changes(&session))
         .collect();
     // A deviation is an error that the protocol tolerates, so it violates no guarantee.
-    let broke = session
+    let violated = session
         .verdicts()
         .iter()
-        .filter(|verdict| verdict.grade != Severity::Deviation && verdict.state != State::Held)
+        .filter(|verdict| verdict.severity != Severity::Deviation && verdict.state != State::Held)
         .map(|verdict| verdict.property)
         .collect();
     let reasons: Vec<String> =
         unmet_requirements(&session, homework).into_iter().map(Unmet::into_text).collect();
-    let lacks = (!reasons.is_empty()).then(|| reasons.join(" "));
-    Ok(Marked { lacks, faults: how.len(), how, broke, has_changed: divergence.is_some() })
+    let failure_reason = (!reasons.is_empty()).then(|| reasons.join(" "));
+    Ok(GradedRun {
+        failure_reason,
+        faults: how.len(),
+        actions: how,
+        violated,
+        has_changed: divergence.is_some(),
+    })
 }
 
 /// Returns whether a run has homework, and would pass if it were handed in now.
@@ -88,7 +98,7 @@ pub(crate) fn shortfall(session: &Session) -> Option<String> {
 
 /// Lists the actions that count in a submitted run, with their times.
 pub(crate) fn actions(replay: &Replay) -> impl Iterator<Item = &(Instant, RunCommand)> {
-    replay.acts.iter().filter(|(at, command)| *at <= replay.clock && is_action(command))
+    replay.commands.iter().filter(|(at, command)| *at <= replay.clock && is_action(command))
 }
 
 /// A requirement that a run does not meet.
@@ -118,7 +128,7 @@ fn injected_faults(session: &Session) -> impl Iterator<Item = Fault> {
         .faults()
         .into_iter()
         .map(|(fault, _)| fault)
-        .filter(|fault| fault.origin == Origin::Hand)
+        .filter(|fault| fault.origin == Origin::User)
 }
 
 fn switch_changes(session: &Session) -> impl Iterator<Item = String> {
@@ -233,7 +243,7 @@ fn broken_rules(session: &Session, homework: &Homework, actions: usize) -> Vec<S
 
 /// Says why the run has not tested one of the expectations, such as "no request was made".
 fn missing_evidence(session: &Session, homework: &Homework) -> Option<String> {
-    let oracles = session.panel();
+    let oracles = session.oracles();
     homework
         .expect
         .iter()
@@ -263,8 +273,8 @@ fn describe_unmet(expected: &Expectation, verdict: &Verdict) -> String {
     let guarantee = names.guarantee;
     let violation = names.violation;
     let at = verdict.at.map_or_default(|at| format!(" at {at}"));
-    let is_tolerated_error = verdict.grade == Severity::Deviation;
-    let is_liveness = verdict.grade == Severity::Stall;
+    let is_tolerated_error = verdict.severity == Severity::Deviation;
+    let is_liveness = verdict.severity == Severity::Stall;
     let (required, found) = match expected {
         Expectation::Held(_) if is_tolerated_error => {
             (format!("a run without the error \"{violation}\""), format!("it occurs{at}"))

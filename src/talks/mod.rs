@@ -33,10 +33,6 @@ pub use format::{Answer, Question, Run, Talk, TalkStep, Variant, View, read_talk
 pub use navigation::{Phase, TalkPosition};
 pub use saved_state::SavedTalk;
 
-#[doc(hidden)]
-pub use crate::compat::modules::talks::*;
-#[doc(hidden)]
-pub use crate::compat::types::talks::*;
 use crate::lab::scenario::script::{SEED, moments::MOMENTS};
 use crate::lab::{Report, read_scenario};
 use crate::lessons::{self, LESSONS};

@@ -11,79 +11,63 @@
 //! | `step_end(1)` | The end of the second step, with the answer |
 
 use super::format::{Talk, TalkStep};
-#[doc(hidden)]
-pub use crate::compat::types::talks_navigation::*;
 use crate::lab::Session;
 use crate::lessons::progress::checkpoint;
-use crate::lessons::progress::checkpoint::{Done, Start};
+use crate::lessons::progress::checkpoint::{Start, TimedCommand};
 use crate::sim::{Instant, Span};
 
 /// The phase of a step in a talk: before or after its simulation plays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
     /// The title slide, shown before the first step.
-    Opens,
+    Title,
     /// Paused at the start of the step, where a question may be asked.
-    Begins,
+    StepStart,
     /// The talk is paused at the end of the step, after the step's commands were applied.
-    Stands,
+    StepEnd,
 }
 
 /// A position in a talk at which the run is paused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TalkPosition {
     /// Index of the step in the talk.
-    pub beat: usize,
+    pub step_index: usize,
     pub phase: Phase,
 }
 
 impl TalkPosition {
     /// The title slide.
-    pub const OPENS: TalkPosition = TalkPosition { beat: 0, phase: Phase::Opens };
+    pub const TITLE: TalkPosition = TalkPosition { step_index: 0, phase: Phase::Title };
 
     /// Returns the position at the start of the step with the given index.
-    pub const fn begins(step: usize) -> TalkPosition {
-        TalkPosition { beat: step, phase: Phase::Begins }
+    pub const fn step_start(step: usize) -> TalkPosition {
+        TalkPosition { step_index: step, phase: Phase::StepStart }
     }
 
     /// Returns the position at the end of the step with the given index.
-    pub const fn stands(step: usize) -> TalkPosition {
-        TalkPosition { beat: step, phase: Phase::Stands }
+    pub const fn step_end(step: usize) -> TalkPosition {
+        TalkPosition { step_index: step, phase: Phase::StepEnd }
     }
 }
 
 // Plainer names for the released items above.
 impl TalkPosition {
-    pub(crate) const TITLE: TalkPosition = TalkPosition::OPENS;
-
-    pub(crate) const fn step_start(step_index: usize) -> TalkPosition {
-        TalkPosition::begins(step_index)
-    }
-
-    pub(crate) const fn step_end(step_index: usize) -> TalkPosition {
-        TalkPosition::stands(step_index)
-    }
-
-    pub(crate) const fn step_index(self) -> usize {
-        self.beat
-    }
-
     pub(crate) const fn is_title(self) -> bool {
-        matches!(self.phase, Phase::Opens)
+        matches!(self.phase, Phase::Title)
     }
 
     pub(crate) const fn is_step_start(self) -> bool {
-        matches!(self.phase, Phase::Begins)
+        matches!(self.phase, Phase::StepStart)
     }
 
     pub(crate) const fn is_step_end(self) -> bool {
-        matches!(self.phase, Phase::Stands)
+        matches!(self.phase, Phase::StepEnd)
     }
 }
 
 impl TalkStep {
     /// Returns the simulated time at which this step of the talk ends.
-    pub fn stands(&self) -> Span {
+    pub fn end_time(&self) -> Span {
         self.until.unwrap_or(self.at)
     }
 }
@@ -91,7 +75,7 @@ impl TalkStep {
 impl Talk {
     /// Returns the steps of the talk, in order.
     pub(crate) fn steps(&self) -> &[TalkStep] {
-        &self.beats
+        &self.steps
     }
 
     /// Returns every position at which the talk pauses, in order: the title slide, each question
@@ -99,7 +83,7 @@ impl Talk {
     pub fn stops(&self) -> impl DoubleEndedIterator<Item = TalkPosition> {
         let title = (!self.steps().is_empty()).then_some(TalkPosition::TITLE);
         let steps = self.steps().iter().enumerate().flat_map(|(index, step)| {
-            let question = step.asks.is_some().then_some(TalkPosition::step_start(index));
+            let question = step.poll.is_some().then_some(TalkPosition::step_start(index));
             [question, Some(TalkPosition::step_end(index))]
         });
         std::iter::once(title).chain(steps).flatten()
@@ -107,7 +91,7 @@ impl Talk {
 
     /// Returns the first position of the step with this number, counting from 1.
     pub(crate) fn numbered(&self, number: usize) -> Result<TalkPosition, String> {
-        let found = self.stops().find(|stop| !stop.is_title() && stop.step_index() + 1 == number);
+        let found = self.stops().find(|stop| !stop.is_title() && stop.step_index + 1 == number);
         found.ok_or_else(|| {
             format!("the talk has no step {number}; expected 1 to {}", self.steps().len())
         })
@@ -124,53 +108,41 @@ impl Talk {
     }
 
     /// Returns the virtual time of the run at a position in the talk.
-    pub(crate) fn time_at(&self, stop: TalkPosition) -> Instant {
-        let step = &self.steps()[stop.step_index()];
-        Instant(if stop.is_step_end() { step.stands().0 } else { step.at.0 })
+    pub fn time_at(&self, stop: TalkPosition) -> Instant {
+        let step = &self.steps()[stop.step_index];
+        Instant(if stop.is_step_end() { step.end_time().0 } else { step.at.0 })
     }
 
     /// Returns the commands that have been applied to the displayed run when the talk reaches
     /// `stop`. If a step has several commands, they are one microsecond apart, because two user
     /// commands cannot have the same time.
-    pub(crate) fn commands_until(&self, stop: TalkPosition) -> Vec<Done> {
-        let run_name = &self.steps()[stop.step_index()].run;
+    pub(crate) fn commands_until(&self, stop: TalkPosition) -> Vec<TimedCommand> {
+        let run_name = &self.steps()[stop.step_index].run;
         let now_us = self.time_at(stop).0;
         let mut commands = Vec::new();
         if let Some(run) = self.run(run_name) {
-            commands.extend(run.acts.iter().filter(|(at_us, _)| *at_us <= now_us).cloned());
+            commands.extend(run.commands.iter().filter(|(at_us, _)| *at_us <= now_us).cloned());
         }
 
         // Add the commands of the earlier steps of this run, and of this step if it has ended.
-        let played_steps =
-            if stop.is_step_end() { stop.step_index() + 1 } else { stop.step_index() };
+        let played_steps = if stop.is_step_end() { stop.step_index + 1 } else { stop.step_index };
         for step in self.steps()[..played_steps].iter().filter(|step| step.run == *run_name) {
             let times_us = step.at.0 + 1..;
-            commands.extend(times_us.zip(step.does.iter().cloned()));
+            commands.extend(times_us.zip(step.actions.iter().cloned()));
         }
         commands
-    }
-
-    /// Returns the virtual time of the run at a position in the talk.
-    pub fn at(&self, stop: TalkPosition) -> Instant {
-        self.time_at(stop)
-    }
-
-    /// Returns the commands that have been applied to the displayed run when the talk reaches
-    /// `stop`, each with its time.
-    pub fn done(&self, stop: TalkPosition) -> Vec<Done> {
-        self.commands_until(stop)
     }
 
     /// Simulates the displayed run up to a position in the talk. To continue instead of starting
     /// from time zero, pass the same run at an earlier position as `earlier`. A talk of slides
     /// simulates its own runs, and ignores `earlier`.
-    pub fn reach(&self, stop: TalkPosition, earlier: Option<Session>) -> Session {
+    pub fn simulate_to(&self, stop: TalkPosition, earlier: Option<Session>) -> Session {
         if let Some(mut deck) = self.deck() {
             return deck.show(stop).session;
         }
         let mut session = earlier.unwrap_or_else(|| {
             let run = self
-                .run(&self.steps()[stop.step_index()].run)
+                .run(&self.steps()[stop.step_index].run)
                 .expect("reading a talk finds its runs");
             Session::new(run.scenario().clone(), run.seed).in_lesson()
         });

@@ -28,7 +28,7 @@ pub(super) fn of(property: &str, session: &Session, verdicts: &[Verdict]) -> Opt
 /// A stale read needs a replaced leader that still acts as leader, and that serves a read without
 /// checking with a quorum. Returns `None` if the run lacks that switch or the stale-leader check.
 fn for_stale_read(session: &Session, verdicts: &[Verdict]) -> Option<&'static str> {
-    let switches = session.scene().switches;
+    let switches = session.snapshot().switches;
     let (_, has_read_index) = *switches.iter().find(|(name, _)| *name == READ_INDEX)?;
     let verdict =
         verdicts.iter().find(|verdict| verdict.property == stale_leader::KIND.property)?;
@@ -47,7 +47,7 @@ fn for_stale_read(session: &Session, verdicts: &[Verdict]) -> Option<&'static st
 
 /// A lost write needs an acknowledged write, and a crash that destroys every copy of it.
 fn for_lost_write(session: &Session) -> &'static str {
-    let cluster = session.panel().truth();
+    let cluster = session.oracles().truth();
     // `changed` is the event of a node's last change of process state, or the default if it had
     // none.
     let has_always_been_up = cluster.members().all(|(_, node)| node.changed == EventId::default());
@@ -62,6 +62,8 @@ fn for_lost_write(session: &Session) -> &'static str {
 
 /// Counts the nodes that consider themselves leader and are not down.
 fn count_leaders(session: &Session) -> usize {
-    let members = session.panel().truth().members();
-    members.filter(|(_, node)| node.role.leads() && node.life != ProcessState::Down).count()
+    let members = session.oracles().truth().members();
+    members
+        .filter(|(_, node)| node.role.is_leading() && node.process_state != ProcessState::Down)
+        .count()
 }

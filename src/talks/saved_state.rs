@@ -8,8 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::audience_votes::Votes;
 use super::format::Talk;
 use super::navigation::{Phase, TalkPosition};
-#[doc(hidden)]
-pub use crate::compat::types::talks_saved_state::*;
 
 /// The saved state of a talk in progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,12 +17,13 @@ pub struct SavedTalk {
     /// The talk's built-in name or file path.
     pub talk: String,
     /// Name of the current step.
-    pub beat: String,
+    #[serde(rename = "beat")]
+    pub step: String,
     /// Whether the run has played to the end of the step.
-    pub stands: bool,
+    pub is_at_step_end: bool,
     /// Whether the title slide is still showing.
     #[serde(default)]
-    pub opens: bool,
+    pub is_at_title: bool,
     /// Whether the speaker has left the talk.
     #[serde(default)]
     pub is_over: bool,
@@ -44,15 +43,15 @@ impl SavedTalk {
     /// Finds the saved position in `talk`. The step is looked up by name, because the talk may have
     /// been edited since the state was saved.
     pub fn stop(&self, talk: &Talk) -> Option<TalkPosition> {
-        let step = talk.steps().iter().position(|step| step.name == self.beat)?;
-        let phase = if self.opens {
-            Phase::Opens
-        } else if self.stands {
-            Phase::Stands
+        let step = talk.steps().iter().position(|step| step.name == self.step)?;
+        let phase = if self.is_at_title {
+            Phase::Title
+        } else if self.is_at_step_end {
+            Phase::StepEnd
         } else {
-            Phase::Begins
+            Phase::StepStart
         };
-        let stop = TalkPosition { beat: step, phase };
+        let stop = TalkPosition { step_index: step, phase };
         // If the talk no longer pauses there, because a question was removed, take the next pause.
         talk.stops().find(|known| *known >= stop)
     }

@@ -50,9 +50,9 @@ pub(super) fn check_talk(talk: &Talk) -> Checked {
 fn check_texts(talk: &Talk) -> Checked {
     require_text(&talk.title, &[Field("title")])?;
     require_text(&talk.goal, &[Field("goal")])?;
-    for (index, (term, definition)) in talk.words.iter().enumerate() {
-        require_printable(term, &[Field("words"), Item(index), Item(0)])?;
-        require_printable(definition, &[Field("words"), Item(index), Item(1)])?;
+    for (index, (term, definition)) in talk.terms.iter().enumerate() {
+        require_printable(term, &[Field("terms"), Item(index), Item(0)])?;
+        require_printable(definition, &[Field("terms"), Item(index), Item(1)])?;
     }
     for (field, texts) in [("discussion", &talk.discussion), ("sources", &talk.sources)] {
         for (index, text) in texts.iter().enumerate() {
@@ -79,7 +79,7 @@ fn check_steps(talk: &Talk) -> Checked {
     let count = talk.steps().len();
     let message = format!("the number of steps, {count}, is out of range");
     let expected = format!("1 to {STEPS_MAX} steps");
-    require((1..=STEPS_MAX).contains(&count), &[Field("beats")], message, expected)?;
+    require((1..=STEPS_MAX).contains(&count), &[Field("steps")], message, expected)?;
 
     let mut names = BTreeSet::new();
     for (index, step) in talk.steps().iter().enumerate() {
@@ -87,11 +87,11 @@ fn check_steps(talk: &Talk) -> Checked {
         let message = format!("two steps are called `{}`", step.name);
         require(
             is_unique,
-            &[Field("beats"), Item(index), Field("name")],
+            &[Field("steps"), Item(index), Field("name")],
             message,
             "a unique name",
         )?;
-        check_step(talk, index).map_err(|problem| problem.under(&[Field("beats"), Item(index)]))?;
+        check_step(talk, index).map_err(|problem| problem.under(&[Field("steps"), Item(index)]))?;
     }
     Ok(())
 }
@@ -101,9 +101,9 @@ fn check_step(talk: &Talk, index: usize) -> Checked {
     let earlier_steps = &talk.steps()[..index];
 
     require_text(&step.name, &[Field("name")])?;
-    require_text(&step.says, &[Field("says")])?;
+    require_text(&step.caption, &[Field("caption")])?;
     require_printable(&step.meanwhile, &[Field("meanwhile")])?;
-    require_printable(&step.shows, &[Field("shows")])?;
+    require_printable(&step.verdict, &[Field("verdict")])?;
     require_printable(&step.notes, &[Field("notes")])?;
 
     let Some(run) = talk.run(&step.run) else {
@@ -118,12 +118,17 @@ fn check_step(talk: &Talk, index: usize) -> Checked {
         check_variants(talk, index, run)?;
     }
 
-    let is_in_range = step.takes > Span::ZERO && step.takes <= SPEAKING_TIME_MAX;
-    let message = format!("`{}` is out of range", step.takes);
-    require(is_in_range, &[Field("takes")], message, "a duration such as `90s`, at most one hour")?;
+    let is_in_range = step.duration > Span::ZERO && step.duration <= SPEAKING_TIME_MAX;
+    let message = format!("`{}` is out of range", step.duration);
+    require(
+        is_in_range,
+        &[Field("duration")],
+        message,
+        "a duration such as `90s`, at most one hour",
+    )?;
 
-    if let Some(question) = &step.asks {
-        check_question(question).map_err(|problem| problem.under(&[Field("asks")]))?;
+    if let Some(question) = &step.poll {
+        check_question(question).map_err(|problem| problem.under(&[Field("poll")]))?;
     }
     Ok(())
 }
@@ -132,12 +137,12 @@ fn check_step(talk: &Talk, index: usize) -> Checked {
 /// run must not go back in time.
 fn check_times(step: &TalkStep, earlier_steps: &[TalkStep]) -> Checked {
     if let Some(previous) = earlier_steps.iter().rfind(|earlier| earlier.run == step.run) {
-        let previous_end = previous.stands();
+        let previous_end = previous.end_time();
         let message = format!("`{}` is earlier than the step `{}`", step.at, previous.name);
         let expected = format!("{previous_end} or later, or a separate run");
         require(step.at >= previous_end, &[Field("at")], message, expected)?;
     }
-    for (field, time) in [("at", step.at), ("until", step.stands())] {
+    for (field, time) in [("at", step.at), ("until", step.end_time())] {
         let message = format!("`{time}` is too late");
         require(time <= RUN_MAX, &[Field(field)], message, format!("at most {RUN_MAX}"))?;
     }
@@ -147,13 +152,13 @@ fn check_times(step: &TalkStep, earlier_steps: &[TalkStep]) -> Checked {
 /// Requires that a step does not end before it starts, and that it lasts at least 1 ms if it has
 /// commands, because they are applied just after its start.
 fn require_time_for_commands(step: &TalkStep) -> Checked {
-    let earliest_end = if step.does.is_empty() { step.at } else { step.at + Span::millis(1) };
+    let earliest_end = if step.actions.is_empty() { step.at } else { step.at + Span::millis(1) };
     let (field, message) = match step.until {
         Some(until) => ("until", format!("`{until}` is too early")),
-        None => ("does", "this step ends before its actions take effect".to_owned()),
+        None => ("actions", "this step ends before its actions take effect".to_owned()),
     };
     let expected = format!("`until` at {earliest_end} or later");
-    require(step.stands() >= earliest_end, &[Field(field)], message, expected)
+    require(step.end_time() >= earliest_end, &[Field(field)], message, expected)
 }
 
 fn check_compared_steps(step: &TalkStep, earlier_steps: &[TalkStep]) -> Checked {
@@ -192,8 +197,8 @@ fn check_variants(talk: &Talk, step_index: usize, run: &Run) -> Checked {
 
 fn check_variant(talk: &Talk, step_index: usize, variant: &Variant) -> Checked {
     require_label(&variant.name, &[Field("name")])?;
-    require_printable(&variant.shows, &[Field("shows")])?;
-    let has_change = variant.with.is_some() || variant.does.is_some();
+    require_printable(&variant.verdict, &[Field("verdict")])?;
+    let has_change = variant.with.is_some() || variant.actions.is_some();
     require(has_change, &[], "this variant changes nothing", "`with: \"…\"` or `actions: […]`")?;
 
     let varied_talk = talk.with_variant(step_index, variant)?;
@@ -207,7 +212,7 @@ fn check_variant(talk: &Talk, step_index: usize, variant: &Variant) -> Checked {
         let Err(problem) = validate_commands::check_commands(&varied_talk, index) else { continue };
         // If the failing command is the variant's own, report it there. Otherwise the command is
         // valid in the main run, so blame the variant's settings.
-        let is_in_variant = index == step_index && variant.does.is_some();
+        let is_in_variant = index == step_index && variant.actions.is_some();
         if is_in_variant {
             return Err(problem);
         }

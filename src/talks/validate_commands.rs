@@ -18,9 +18,9 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
     let scenario = run.scenario();
     let start = TalkPosition::step_start(index);
     let mut earlier: Vec<RunCommand> =
-        talk.done(start).into_iter().map(|(_, command)| command).collect();
+        talk.commands_until(start).into_iter().map(|(_, command)| command).collect();
 
-    for (position, command) in step.does.iter().enumerate() {
+    for (position, command) in step.actions.iter().enumerate() {
         let checked = match command {
             RunCommand::Inject { fault, .. } => {
                 // Wrap the fault as if the scenario had scheduled it, to reuse that validation.
@@ -41,7 +41,7 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
                     .or_else(|_| check_switch(switch, &run_to_command(talk, index, position)))
             }
         };
-        checked.map_err(|problem| problem.under(&[Field("does"), Item(position)]))?;
+        checked.map_err(|problem| problem.under(&[Field("actions"), Item(position)]))?;
         earlier.push(command.clone());
     }
     Ok(())
@@ -49,8 +49,8 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
 
 /// Simulates a step's run until just before the step's command at `position`.
 fn run_to_command(talk: &Talk, step_index: usize, position: usize) -> Session {
-    let mut session = talk.reach(TalkPosition::step_start(step_index), None);
-    for command in &talk.steps()[step_index].does[..position] {
+    let mut session = talk.simulate_to(TalkPosition::step_start(step_index), None);
+    for command in &talk.steps()[step_index].actions[..position] {
         _ = session.apply(command.clone());
     }
     session
@@ -87,7 +87,8 @@ fn check_heal(id: FaultId, at: Span, earlier: &[RunCommand], scenario: &Scenario
 
 /// Checks that the feature toggle `switch` exists in the session's current state.
 fn check_switch(switch: &str, session: &Session) -> Checked {
-    let mut known: Vec<&str> = session.scene().switches.into_iter().map(|(name, _)| name).collect();
+    let mut known: Vec<&str> =
+        session.snapshot().switches.into_iter().map(|(name, _)| name).collect();
     // If the scenario sets no capacity limit, the talk may turn one on with this switch.
     if session.scenario().has_unlimited_capacity() {
         known.push(CAPACITY_LIMIT);

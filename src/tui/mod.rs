@@ -15,7 +15,7 @@ pub mod boards;
 mod cast;
 pub(crate) mod course;
 pub(crate) mod design;
-pub(crate) mod exercise;
+pub mod exercise;
 pub mod export;
 pub mod home;
 pub(crate) mod incident;
@@ -38,15 +38,9 @@ pub mod widgets;
 
 pub use app::state::State;
 pub use screen_context::startup_options::{
-    EntryKind, HomeEntry, Options, OwnLesson, Shared, Start,
+    EntryKind, HomeEntry, Options, Shared, Start, UserLessonFile,
 };
 #[cfg(feature = "terminal")]
 pub use terminal::run;
 pub use views::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 pub use widgets::theme::Theme;
-
-#[doc(hidden)]
-pub use crate::compat::modules::tui::*;
-pub use crate::compat::moved::tui::*;
-#[doc(hidden)]
-pub use crate::compat::types::tui::*;

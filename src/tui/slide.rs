@@ -135,8 +135,7 @@ fn trimmed_width(row: &Spans) -> usize {
 /// Draws the talk's title and the slide's number in the first row.
 fn draw_title(presenter: &Presenter, canvas: &mut Canvas<'_>) {
     let page = canvas.area;
-    let counter =
-        format!("{} of {}", presenter.stop.step_index() + 1, presenter.talk.steps().len());
+    let counter = format!("{} of {}", presenter.stop.step_index + 1, presenter.talk.steps().len());
     let counter_x = page.right().saturating_sub(counter.len() as u16);
 
     let mut row = Rect { width: counter_x.saturating_sub(page.x + 2), height: 1, ..page };
@@ -361,9 +360,9 @@ fn poll_rows(
     pointer_styles: &[StyleRole],
     width: u16,
 ) -> Vec<Spans> {
-    let step = &presenter.talk.steps()[presenter.stop.step_index()];
+    let step = &presenter.talk.steps()[presenter.stop.step_index];
     let Some(question) = &slide.question else { return Vec::new() };
-    let Some(poll) = &step.asks else { return Vec::new() };
+    let Some(poll) = &step.poll else { return Vec::new() };
 
     let is_at_end_of_step = presenter.stop.is_step_end();
     let is_revealed = is_at_end_of_step && !is_moving(presenter, slide);

@@ -6,8 +6,6 @@
 
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::compat::types::workloads_endpoint_selection::*;
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, HealthMessage, Instant};
 
@@ -20,11 +18,11 @@ pub const EJECTION: &str = "ejection";
 pub enum EndpointPolicy {
     /// Sticky routing: keep using the node that last responded.
     #[default]
-    #[serde(rename(deserialize = "Sticky"), alias = "Favourite")]
-    Favourite,
+    #[serde(alias = "Favourite")]
+    Sticky,
     /// Round robin.
-    #[serde(rename(deserialize = "RoundRobin"), alias = "InTurn")]
-    InTurn,
+    #[serde(alias = "InTurn")]
+    RoundRobin,
 }
 
 /// Selects the node for a client's next attempt.
@@ -113,7 +111,7 @@ impl Rotation {
     }
 
     fn is_sticky(&self) -> bool {
-        self.policy == EndpointPolicy::Favourite
+        self.policy == EndpointPolicy::Sticky
     }
 
     /// Makes `node`, which has just responded, the client's preferred node. Does nothing unless
@@ -145,13 +143,15 @@ impl Rotation {
     }
 
     /// Applies a monitor's health report.
-    pub fn hear(&mut self, health_message: HealthMessage, now: Instant) {
+    pub fn apply_health_report(&mut self, health_message: HealthMessage, now: Instant) {
         match health_message {
             // The node is unhealthy for the next `ttl`, unless the report is renewed.
-            HealthMessage::Ill(node @ Address::Node(number), ttl) if number <= self.node_count => {
+            HealthMessage::Unhealthy(node @ Address::Node(number), ttl)
+                if number <= self.node_count =>
+            {
                 self.unhealthy.insert(node, now + ttl);
             }
-            HealthMessage::Well(node) => {
+            HealthMessage::Healthy(node) => {
                 self.unhealthy.remove(&node);
             }
             _ => {}
@@ -186,13 +186,13 @@ mod tests {
 
     #[test]
     fn sticky_routing_moves_on_failure_and_round_robin_cycles() {
-        let mut sticky = Rotation::new(3, EndpointPolicy::Favourite, true);
+        let mut sticky = Rotation::new(3, EndpointPolicy::Sticky, true);
         sticky.prefer(n(2));
         assert_eq!([0, 1].map(|k| sticky.choose(Instant(k)).0), [n(2), n(2)]);
         sticky.leave(n(2));
         sticky.leave(n(2));
         assert_eq!(sticky.choose(Instant(2)).0, n(3));
-        let mut round_robin = Rotation::new(3, EndpointPolicy::InTurn, true);
+        let mut round_robin = Rotation::new(3, EndpointPolicy::RoundRobin, true);
         round_robin.prefer(n(2));
         assert_eq!(
             [0, 1, 2, 3].map(|k| round_robin.choose(Instant(k)).0),
@@ -202,7 +202,7 @@ mod tests {
 
     #[test]
     fn node_that_redirects_to_an_unresponsive_node_is_skipped() {
-        let mut sticky = Rotation::new(5, EndpointPolicy::Favourite, false);
+        let mut sticky = Rotation::new(5, EndpointPolicy::Sticky, false);
         let asked = [2, 3, 4].map(|next| {
             sticky.leave(n(1));
             let asked = sticky.choose(Instant(next)).0;
@@ -217,20 +217,20 @@ mod tests {
 
     #[test]
     fn unhealthy_node_is_ejected_until_the_report_expires() {
-        let mut round_robin = Rotation::new(3, EndpointPolicy::InTurn, true);
-        round_robin.hear(HealthMessage::Ill(n(1), Span(10)), Instant(0));
+        let mut round_robin = Rotation::new(3, EndpointPolicy::RoundRobin, true);
+        round_robin.apply_health_report(HealthMessage::Unhealthy(n(1), Span(10)), Instant(0));
         assert_eq!(round_robin.choose(Instant(1)), (n(2), Some(n(1))));
         round_robin.begin(n(1));
         assert_eq!(round_robin.choose(Instant(11)), (n(1), None), "nobody said it again");
-        round_robin.hear(HealthMessage::Ill(n(2), Span(10)), Instant(12));
+        round_robin.apply_health_report(HealthMessage::Unhealthy(n(2), Span(10)), Instant(12));
         round_robin.set_ejects(false);
         assert_eq!(round_robin.choose(Instant(13)), (n(2), None));
     }
 
     #[test]
     fn sticky_routing_leaves_the_node_that_replaced_an_ejected_one() {
-        let mut sticky = Rotation::new(5, EndpointPolicy::Favourite, true);
-        sticky.hear(HealthMessage::Ill(n(1), Span(10)), Instant(0));
+        let mut sticky = Rotation::new(5, EndpointPolicy::Sticky, true);
+        sticky.apply_health_report(HealthMessage::Unhealthy(n(1), Span(10)), Instant(0));
         assert_eq!(sticky.choose(Instant(1)), (n(2), Some(n(1))));
         sticky.leave(n(2));
         assert_eq!(sticky.choose(Instant(2)), (n(3), None));
@@ -238,10 +238,10 @@ mod tests {
 
     #[test]
     fn no_node_is_ejected_if_most_are_unhealthy() {
-        let mut round_robin = Rotation::new(3, EndpointPolicy::InTurn, true);
-        round_robin.hear(HealthMessage::Ill(n(1), Span(10)), Instant(0));
-        round_robin.hear(HealthMessage::Ill(n(2), Span(10)), Instant(0));
-        round_robin.hear(HealthMessage::Ill(n(9), Span(10)), Instant(0));
+        let mut round_robin = Rotation::new(3, EndpointPolicy::RoundRobin, true);
+        round_robin.apply_health_report(HealthMessage::Unhealthy(n(1), Span(10)), Instant(0));
+        round_robin.apply_health_report(HealthMessage::Unhealthy(n(2), Span(10)), Instant(0));
+        round_robin.apply_health_report(HealthMessage::Unhealthy(n(9), Span(10)), Instant(0));
         assert_eq!(round_robin.choose(Instant(1)), (n(1), None));
     }
 }

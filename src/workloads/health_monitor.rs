@@ -9,8 +9,8 @@
 //! pings.
 //!
 //! In each interval (`ClientTimer::Next`), the monitor probes all nodes. After enough consecutive
-//! failures, it reports the node as unhealthy (`HealthMessage::Ill`) to the clients, which may then
-//! avoid it. Enough successes make the node healthy again (`HealthMessage::Well`).
+//! failures, it reports the node as unhealthy (`HealthMessage::Unhealthy`) to the clients, which may then
+//! avoid it. Enough successes make the node healthy again (`HealthMessage::Healthy`).
 
 use serde::{Deserialize, Serialize};
 
@@ -50,7 +50,7 @@ pub enum Probe {
 
 impl Probe {
     /// Returns the probe's display name, such as `ping` or `deep`.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Probe::Ping => "ping",
             Probe::Deep => "deep",
@@ -60,7 +60,7 @@ impl Probe {
     }
 
     /// Returns a one-line description of what the probe checks.
-    pub const fn says(self) -> &'static str {
+    pub const fn description(self) -> &'static str {
         match self {
             Probe::Ping => "does the process respond at all?",
             Probe::Deep => "does it serve a real client request?",
@@ -88,16 +88,16 @@ pub struct MonitorSpec {
     pub probe: Probe,
     /// Interval between probes of each node.
     #[serde(default = "default_interval")]
-    #[serde(rename(deserialize = "interval"), alias = "every")]
-    pub every: Span,
-    /// Probe timeout. Must be less than `every`.
+    #[serde(alias = "every")]
+    pub interval: Span,
+    /// Probe timeout. Must be less than `interval`.
     #[serde(default = "default_timeout")]
     pub timeout: Span,
     /// Number of consecutive failed probes after which a node is marked unhealthy (1 to 100). The
     /// same number of successful probes marks it healthy again.
     #[serde(default = "default_misses")]
-    #[serde(rename(deserialize = "failure_threshold"), alias = "misses")]
-    pub misses: u16,
+    #[serde(alias = "misses")]
+    pub failure_threshold: u16,
 }
 
 fn default_interval() -> Span {
@@ -115,7 +115,7 @@ const fn default_misses() -> u16 {
 impl MonitorSpec {
     /// Returns the maximum time to detect an unresponsive node.
     pub fn within(&self) -> Span {
-        Span(self.every.0 * u64::from(self.misses)) + self.timeout
+        Span(self.interval.0 * u64::from(self.failure_threshold)) + self.timeout
     }
 }
 
@@ -258,7 +258,7 @@ impl Monitor {
             system: ProbedSystem::Store,
             serial: 0,
             nodes: vec![ProbedNode::default(); usize::from(nodes)],
-            anomaly_detector: Anomaly::new(nodes, spec.misses),
+            anomaly_detector: Anomaly::new(nodes, spec.failure_threshold),
         }
     }
 
@@ -272,7 +272,7 @@ impl Monitor {
 
     /// Probes every node that has no probe in flight, and repeats the reports of unhealthy nodes.
     fn probe_all(&mut self, out: &mut ClientOutbox) {
-        out.arm(ClientTimer::Next, self.spec.every..=self.spec.every);
+        out.arm(ClientTimer::Next, self.spec.interval..=self.spec.interval);
         if self.probe_kind() == Probe::Anomaly {
             self.anomaly_detector.evaluate(out.now());
         }
@@ -319,7 +319,7 @@ impl Monitor {
                 out.call(node_address(receiver), call, op);
             }
         } else {
-            out.say(node_address(index), HealthMessage::Ping(serial));
+            out.send_health_report(node_address(index), HealthMessage::Ping(serial));
         }
         self.nodes[index].pending_probe = Some(probe);
         out.arm(ClientTimer::Probe { serial }, self.spec.timeout..=self.spec.timeout);
@@ -391,7 +391,7 @@ impl Monitor {
             && let Some(op) = self.probe_op(index, probe.expected)
         {
             let call = CallId { client: self.me, serial, attempt: 1 };
-            out.note(ClientReport::GaveUp { call, op });
+            out.note(ClientReport::Abandoned { call, op });
         }
         let has_passed = false;
         self.finish_probe(index, has_passed, out);
@@ -403,7 +403,7 @@ impl Monitor {
         if let Some(probe) = node.pending_probe.take() {
             out.disarm(ClientTimer::Probe { serial: probe.serial });
         }
-        node.record_result(has_passed, self.spec.misses);
+        node.record_result(has_passed, self.spec.failure_threshold);
         self.update_status(index, out);
     }
 
@@ -422,24 +422,24 @@ impl Monitor {
         // also sends pings, so credit `Ping` if the pings failed.
         let credited =
             if probe == Probe::Anomaly && node.fails_probes { Probe::Ping } else { probe };
-        out.note(ClientReport::Judged {
+        out.note(ClientReport::HealthChanged {
             node: node_address(index),
             healthy: !is_unhealthy,
-            by: credited.word(),
+            by: credited.name(),
         });
         self.broadcast_status(index, out);
     }
 
     /// Sends the node's health status to all clients.
     fn broadcast_status(&self, index: usize, out: &mut ClientOutbox) {
-        let ttl = Span(self.spec.every.0 * REPORT_TTL_INTERVALS);
+        let ttl = Span(self.spec.interval.0 * REPORT_TTL_INTERVALS);
         let health_message = if self.nodes[index].reported_unhealthy {
-            HealthMessage::Ill(node_address(index), ttl)
+            HealthMessage::Unhealthy(node_address(index), ttl)
         } else {
-            HealthMessage::Well(node_address(index))
+            HealthMessage::Healthy(node_address(index))
         };
         for client in 1..=self.client_count {
-            out.say(Address::Client(client), health_message);
+            out.send_health_report(Address::Client(client), health_message);
         }
     }
 
@@ -456,7 +456,7 @@ impl Monitor {
             }
             // A client reports the outcome of one of its attempts.
             HealthMessage::Saw(sample) => self.anomaly_detector.record_sample(out.now(), sample),
-            HealthMessage::Ping(_) | HealthMessage::Ill(..) | HealthMessage::Well(_) => {}
+            HealthMessage::Ping(_) | HealthMessage::Unhealthy(..) | HealthMessage::Healthy(_) => {}
         }
     }
 }
@@ -470,9 +470,9 @@ impl Client for Monitor {
     fn boot(&mut self, out: &mut ClientOutbox) {
         // Announce the monitor in the trace.
         let detection_time = self.spec.within();
-        out.note(ClientReport::Watches { probe: self.spec.probe.word(), within: detection_time });
+        out.note(ClientReport::Watches { probe: self.spec.probe.name(), within: detection_time });
         // Start at a random offset in the first interval, so that monitors are not synchronised.
-        out.arm(ClientTimer::Next, Span::ZERO..=self.spec.every);
+        out.arm(ClientTimer::Next, Span::ZERO..=self.spec.interval);
     }
 
     fn step(&mut self, event: ClientEvent, out: &mut ClientOutbox) {
@@ -483,7 +483,7 @@ impl Client for Monitor {
             ClientEvent::Answer { from, call, outcome } => {
                 self.on_response(from, call, outcome, out);
             }
-            ClientEvent::Heard { from, aside: message } => {
+            ClientEvent::HealthReport { from, aside: message } => {
                 self.on_health_message(from, message, out);
             }
         }

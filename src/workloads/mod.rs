@@ -22,12 +22,8 @@ pub use retry::{Jitter, RetrySpec};
 use serde::{Deserialize, Serialize};
 pub use service_users::{CalledService, Users};
 
-#[doc(hidden)]
-pub use crate::compat::modules::workloads::*;
-#[doc(hidden)]
-pub use crate::compat::types::workloads::*;
 pub use crate::mechanisms::{circuit_breaker as breaker, retry};
-use crate::sim::{Calls, Span};
+use crate::sim::{RequestRouting, Span};
 
 /// The `workload:` section of a scenario file.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -48,7 +44,7 @@ impl WorkloadSpec {
     /// Creates the workload's clients for a cluster of `nodes` nodes. `calls` says which nodes a
     /// request goes to and how many matching responses it needs. `with` enables retries, the retry
     /// budget and the circuit breaker.
-    pub fn clients(&self, nodes: u16, calls: Calls, with: With) -> Vec<RegisterClient> {
+    pub fn clients(&self, nodes: u16, calls: RequestRouting, with: With) -> Vec<RegisterClient> {
         match self {
             WorkloadSpec::Register(spec) => (1..=spec.clients)
                 .map(|number| RegisterClient::new(number, spec, nodes, with).calling(calls))
@@ -66,7 +62,7 @@ impl WorkloadSpec {
     }
 
     /// Returns the timeout of a single attempt.
-    pub fn patience(&self) -> Span {
+    pub fn attempt_timeout(&self) -> Span {
         match self {
             WorkloadSpec::Register(spec) => spec.timeout,
             WorkloadSpec::Silent => Span::LONGEST,

@@ -10,7 +10,7 @@
 //! checks fail, it is a false alarm.
 //!
 //! A request is identified by its serial number. It makes *calls* to its dependencies, and each
-//! call consists of one or more *attempts*. `ClientTimer::Patience` is an attempt's timeout.
+//! call consists of one or more *attempts*. `ClientTimer::AttemptTimeout` is an attempt's timeout.
 //!
 //! A request passes through `start_request`, `advance` and `send_attempt`. After `on_response` or
 //! `on_attempt_failed`, it retries, advances to its next call, or ends.
@@ -18,8 +18,6 @@
 use std::collections::BTreeMap;
 
 use super::register::EXTRA_SERIALS;
-#[doc(hidden)]
-pub use crate::compat::types::workloads_service_users::*;
 use crate::mechanisms::circuit_breaker::{Breaker, Ending, Permit};
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
@@ -44,7 +42,7 @@ const DEFAULT_OP: Op = Op::Read { key: 1 };
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct CalledService {
     /// Load balancer over the service's instances.
-    pub copies: LoadBalancer,
+    pub balancer: LoadBalancer,
     /// Time without a passed health check after which an instance is taken out of rotation.
     pub within: Span,
     /// Timeout of a single attempt.
@@ -62,11 +60,11 @@ pub struct CalledService {
 
 impl CalledService {
     fn balancer(&mut self) -> &mut LoadBalancer {
-        &mut self.copies
+        &mut self.balancer
     }
 
     fn has_instance(&self, address: Address) -> bool {
-        self.copies.all().any(|instance| instance == address)
+        self.balancer.all().any(|instance| instance == address)
     }
 
     /// Samples how many calls one user request makes to this service.
@@ -86,7 +84,7 @@ impl CalledService {
         out: &mut ClientOutbox,
     ) -> Result<Permit, CallFailure> {
         let now = out.now();
-        self.copies.select(avoid, &mut self.breaker, now, |count| out.draw(&(0..=count - 1)))
+        self.balancer.select(avoid, &mut self.breaker, now, |count| out.draw(&(0..=count - 1)))
     }
 }
 
@@ -295,7 +293,7 @@ impl Users {
         } else {
             dependency.select_instance(previous_target, out)
         };
-        let timer = ClientTimer::Patience { serial };
+        let timer = ClientTimer::AttemptTimeout { serial };
         let permit = match selected {
             Ok(permit) => permit,
             Err(why) => {
@@ -341,7 +339,7 @@ impl Users {
             return;
         }
 
-        out.disarm(ClientTimer::Patience { serial: call.serial });
+        out.disarm(ClientTimer::AttemptTimeout { serial: call.serial });
         if let Some(why) = outcome.failure() {
             return self.on_attempt_failed(call.serial, why, out);
         }
@@ -389,7 +387,7 @@ impl Users {
         }
 
         let call = CallId { client: self.me, serial, attempt: request.attempt };
-        out.note(ClientReport::GaveUp { call, op: request.op });
+        out.note(ClientReport::Abandoned { call, op: request.op });
         self.open.remove(&serial);
     }
 
@@ -400,7 +398,7 @@ impl Users {
             out.arm(health_timer(node_number), dependency.within..=dependency.within);
             let was_unhealthy = dependency.balancer().join(instance);
             if was_unhealthy {
-                out.note(ClientReport::Judged {
+                out.note(ClientReport::HealthChanged {
                     node: instance,
                     healthy: true,
                     by: HEALTH_CHECK_NAME,
@@ -414,7 +412,7 @@ impl Users {
         for dependency in self.services_of(instance) {
             let was_in_rotation = dependency.balancer().leave(instance);
             if was_in_rotation {
-                out.note(ClientReport::Judged {
+                out.note(ClientReport::HealthChanged {
                     node: instance,
                     healthy: false,
                     by: HEALTH_CHECK_NAME,
@@ -441,7 +439,7 @@ impl Users {
                     self.burst(1, out);
                 }
             }
-            ClientTimer::Patience { serial } => {
+            ClientTimer::AttemptTimeout { serial } => {
                 let why = self.open.get(&serial).and_then(|request| request.timeout_failure);
                 self.on_attempt_failed(serial, why.unwrap_or(CallFailure::Timeout), out);
             }
@@ -497,16 +495,16 @@ impl Client for Users {
         match event {
             ClientEvent::Timeout(timer) => self.on_timer(timer, out),
             // An instance's periodic health report arrives as a `Pong`.
-            ClientEvent::Heard { from, aside: HealthMessage::Pong(_) } => {
+            ClientEvent::HealthReport { from, aside: HealthMessage::Pong(_) } => {
                 self.on_check_passed(from, out);
             }
             // The sender is shutting down.
-            ClientEvent::Heard { from, aside: HealthMessage::Ill(..) } => {
+            ClientEvent::HealthReport { from, aside: HealthMessage::Unhealthy(..) } => {
                 for dependency in self.services_of(from) {
                     dependency.balancer().deregister(from);
                 }
             }
-            ClientEvent::Heard { .. } => {}
+            ClientEvent::HealthReport { .. } => {}
             ClientEvent::Answer { from, call, outcome } => {
                 self.on_response(from, call, outcome, out);
             }

@@ -247,7 +247,7 @@ fn hotstuff_is_unsafe_if_a_third_is_byzantine() {
 fn hotstuff_without_locks_decides_twice() {
     let limits = Limits { timeouts: 3, crashes: 0, losses: 2 };
     let erase_state = |state: &mut hotstuff::State| {
-        (state.promise.locked, state.promise.prepared) = (None, None);
+        (state.voting_state.locked, state.voting_state.prepared) = (None, None);
     };
     let model =
         ModelSpec { erase_state, limits, timing: Pace::Lockstep, ..hotstuff(ONE_EQUIVOCATOR) };
@@ -345,7 +345,7 @@ fn tendermint_is_unsafe_if_a_third_is_byzantine() {
 fn tendermint_without_locks_decides_twice() {
     let limits = Limits { timeouts: 6, crashes: 0, losses: 2 };
     let erase_state = |state: &mut tendermint::State| {
-        (state.promise.locked, state.promise.valid) = (None, None);
+        (state.voting_state.locked, state.voting_state.valid) = (None, None);
     };
     for property in ["agreement", "accountability"] {
         let model = ModelSpec {

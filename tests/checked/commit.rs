@@ -80,7 +80,7 @@ fn two_phase_commit_is_unsafe_with_a_byzantine_coordinator_or_heuristics() {
     let byzantine =
         ModelSpec { byzantine_nodes: &[1], ..two_phase_model(TwoPhaseCommitSpec::default()) };
     assert_violates("2pc, a liar", byzantine, Search::BreadthFirst, "AC1 agreement");
-    let guesses = TwoPhaseCommitSpec { heuristic: true, heuristic_asks: 1, ..refused() };
+    let guesses = TwoPhaseCommitSpec { heuristic: true, heuristic_after_requests: 1, ..refused() };
     assert_violates(
         "2pc, a guess",
         two_phase_model(guesses),

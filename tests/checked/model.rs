@@ -193,7 +193,7 @@ impl<P: Protocol + Hash> ModelSpec<P> {
         let (from, to, msg) = flight;
         let Some(state) = &world.member(*from).state else { return BTreeSet::new() };
         let with: Vec<Address> = self.byzantine_nodes.iter().copied().map(Address::Node).collect();
-        let says = [LieKind::Contrary, LieKind::Value, LieKind::Denial];
+        let says = [LieKind::Opposite, LieKind::Value, LieKind::Denial];
         let forgeries = says.into_iter().filter_map(|kind| {
             let byzantine = ByzantineSigner::new(Address::Node(*from), kind, with.clone());
             self.protocol.forge(state, msg, Address::Node(*to), &byzantine)

@@ -59,10 +59,13 @@ impl Judge {
         let oracles = Arc::new(OracleSet::new(&Bounds::default(), nodes, properties));
         let mut judge = Judge { oracles, client_events: 0, digest: 0, violated: Vec::new() };
         if !byzantine_nodes.is_empty() {
-            let lie = Lie::Tell { says: LieKind::Contrary, to: None };
+            let lie = Lie::Forge { kind: LieKind::Opposite, to: None };
             let primitive =
                 Arc::new(FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), lie });
-            judge.observe(&[(None, EventKind::Pulled { fault: FaultId(1), lever: primitive })]);
+            judge.observe(&[(
+                None,
+                EventKind::PrimitiveApplied { fault: FaultId(1), primitive: primitive },
+            )]);
         }
         judge
     }

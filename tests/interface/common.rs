@@ -46,17 +46,19 @@ pub fn open_former(name: &str) -> State {
 
 /// Opens a user's own lesson file, or else the built-in lesson with this name.
 pub fn open_lesson(name: &str, file: Option<std::path::PathBuf>) -> State {
-    use faultlab::tui::screen_context::startup_options::{Options, OwnLesson, Start};
-    let read_own = |files: &[std::path::PathBuf]| {
-        let read = |file: &std::path::PathBuf| OwnLesson {
+    use faultlab::tui::screen_context::startup_options::{Options, Start, UserLessonFile};
+    let read_user_lessons = |files: &[std::path::PathBuf]| {
+        let read = |file: &std::path::PathBuf| UserLessonFile {
             name: file.display().to_string(),
             text: std::fs::read_to_string(file).map_err(|it| it.to_string()),
         };
         files.iter().map(read).collect()
     };
-    let own = Vec::from_iter(file);
-    let start = Start::Lesson(own.first().map_or(name.into(), |it| it.display().to_string()));
-    State::new(start, Options { own, read_own, ..Options::default() }).expect("the standard keys")
+    let lesson_paths = Vec::from_iter(file);
+    let start =
+        Start::Lesson(lesson_paths.first().map_or(name.into(), |it| it.display().to_string()));
+    State::new(start, Options { lesson_paths, read_user_lessons, ..Options::default() })
+        .expect("the standard keys")
 }
 
 /// The first three built-in talks as they were in format version 1, which stand for users' own.

@@ -44,7 +44,7 @@ const PRINTING: [(&str, &str); 23] = [
     ("experiment split-vote --trials 2", "split vote"),
     ("glossary quorum", "majority"),
     ("tolerance", "tolerated"),
-    ("matrix --tolerance", "tolerated"),
+    ("tolerance", "tolerated"),
     ("effects swim --seeds 1", "crash-stop"),
     ("lattice --trials 1", "Byzantine"),
     ("experiments", "split-vote"),
@@ -137,7 +137,11 @@ fn every_protocol_runs_and_shows_a_crash_in_each_view() {
             let lab = state.lab.as_mut().expect("it is open");
             lab.session.advance_to(Instant(micros), u64::MAX);
             lab.refresh();
-            lab.scene.nodes.iter().filter(|node| node.life == ProcessState::Down).count()
+            lab.snapshot
+                .nodes
+                .iter()
+                .filter(|node| node.process_state == ProcessState::Down)
+                .count()
         };
         assert_eq!(advance(&mut state, 600_000), 0, "{name}");
         press(&mut state, KeyCode::Char('1'));

@@ -44,7 +44,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("experiments", "json!"),
     ("lessons", "json!"),
     ("protocols", "json!"),
-    ("faults", "json!"),
+    ("classes", "json!"),
     ("mechanisms", "json!"),
     ("scenarios", "json!"),
     ("completions", ""),

@@ -133,12 +133,12 @@ fn listings_keep_their_fields() {
         ("experiments", "name title trials parameters"),
         ("lessons", "name title minutes"),
         ("protocols", "name also title bears breaks source"),
-        ("faults", "name digit summary variants"),
         ("mechanisms", "name contains misses costs source switch"),
         ("scenarios", "name title"),
     ] {
         has(&object(&[list, "--json"])[list], fields);
     }
+    has(&object(&["classes", "--json"])["faults"], "name digit summary variants");
     let page = object(&["protocols", "raft", "--json"]);
     has(&page, "name nodes settings messages judged lies cells");
     has(&page["messages"], "name glyph nature fields");

@@ -39,7 +39,7 @@ pub fn run(scenario: &Scenario, seed: u64, mut tap: impl FnMut(&mut Record)) -> 
     let mut sink = TraceSink::new(TraceLevel::Milestones);
     let world = build_simulation::world(scenario, seed, &mut sink);
     let mut driver = Driver::new(world, build_simulation::journal(scenario));
-    let mut oracles = build_simulation::panel(scenario);
+    let mut oracles = build_simulation::build_oracles(scenario);
     let end = Instant::ZERO + scenario.until;
     let mut signals = Vec::new();
     while driver.step(end, &mut sink) {

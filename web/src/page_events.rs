@@ -7,9 +7,9 @@ use faultlab::tui::app::state::Overlay;
 use faultlab::tui::app::touch_buttons::Button;
 use faultlab::tui::app::{controllers, draw, touch_buttons};
 use faultlab::tui::export::html;
-use faultlab::tui::export::svg::Paper;
+use faultlab::tui::export::svg::ExportPalette;
 use faultlab::tui::home::user_lessons::in_a_line;
-use faultlab::tui::input::{Code, Event, Held, Key, Mouse};
+use faultlab::tui::input::{Code, Event, Modifiers, Key, Mouse};
 use faultlab::tui::screen_context::startup_options::Start;
 use faultlab::tui::screen_context::{OpenScreen, builtin_content};
 use faultlab::tui::{State, app};
@@ -141,7 +141,7 @@ impl Page {
             Request::Key { name, shift } => {
                 // Shift is the only modifier passed to the TUI. Key presses with any other modifier
                 // are left to the browser.
-                let held = Held { shift, ..Held::NONE };
+                let held = Modifiers { shift, ..Modifiers::NONE };
                 self.input(code(&name).map(|code| Key { code, held }));
             }
             Request::Button(key) => self.input(Button::pressed(&key)),
@@ -262,7 +262,7 @@ impl Page {
         let area = Rect::new(0, 0, state.size.0, state.size.1);
         let mut buffer = Buffer::empty(area);
         state.drawn = draw::draw(state, area, &mut buffer);
-        let paper = Paper::of(&state.theme);
+        let paper = ExportPalette::of(&state.theme);
         let rows = html::rows(&buffer, &paper);
         let is_new = |(k, row): &(usize, &String)| self.rows.get(*k) != Some(*row);
         let changed = rows.iter().enumerate().filter(is_new);
@@ -296,7 +296,7 @@ impl Page {
     }
 }
 
-fn colours(paper: &Paper) -> (String, String) {
+fn colours(paper: &ExportPalette) -> (String, String) {
     let colour = |colour| format!("#{colour:06x}");
     (colour(paper.foreground), colour(paper.background))
 }

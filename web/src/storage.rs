@@ -8,7 +8,7 @@ use faultlab::lab::replay::Replay;
 use faultlab::lessons::{LessonProgress, Progress};
 use faultlab::tui::screen_context::builtin_content;
 use faultlab::tui::screen_context::startup_options::{
-    EntryKind, Listed, Options, OwnLesson, Shared, Start,
+    EntryKind, HomeEntry, Options, OwnLesson, Shared, Start,
 };
 
 /// The text that the share dialog shows in place of a file name, since the web build shares a run
@@ -52,7 +52,7 @@ pub fn options() -> Options {
     }
 }
 
-fn listed(storage: &Storage) -> Vec<Listed> {
+fn listed(storage: &Storage) -> Vec<HomeEntry> {
     let lessons = builtin_content::course(&storage.progress.lessons, storage.today);
     lessons.into_iter().chain(builtin_content::scenarios()).collect()
 }

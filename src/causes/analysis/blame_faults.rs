@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use crate::causes::chain::Confirmed;
 use crate::causes::counterfactual::leader_swap::LeaderSwap;
 use crate::causes::counterfactual::necessary_faults::{self, Causes, Suspect, Unknown};
-use crate::causes::counterfactual::rerun::Shows;
+use crate::causes::counterfactual::rerun::Reproduction;
 use crate::causes::trace::backward_slice::Strength;
 use crate::sim::{FaultId, Span};
 
@@ -214,10 +214,10 @@ impl HarmScale<'_> {
 
     /// Says whether the failure persists without the `omitted` faults, in the terms of
     /// `necessary_faults::decide`.
-    fn match_without(&self, omitted: &BTreeSet<FaultId>) -> Result<Shows, Unknown> {
+    fn match_without(&self, omitted: &BTreeSet<FaultId>) -> Result<Reproduction, Unknown> {
         match self.persists_in(Omission::Faults(omitted.clone())) {
-            Ok(true) => Ok(Shows::Exactly),
-            Ok(false) => Ok(Shows::Nothing),
+            Ok(true) => Ok(Reproduction::Exactly),
+            Ok(false) => Ok(Reproduction::Nothing),
             Err(_) => Err(Unknown(omitted.clone())),
         }
     }

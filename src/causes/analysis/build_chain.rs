@@ -185,7 +185,7 @@ impl CauseAnalysis {
             causes: knows_causes.then_some(BlamedFaults { faults: &faults, targets: &targets }),
             primitives: primitives.map(|(fault, primitive)| (*fault, &**primitive)).collect(),
             focus: &self.focus,
-            is_ancestor: &|event| original.slice.holds(event),
+            is_ancestor: &|event| original.slice.contains(event),
             is_itself: &|condition| condition.fact.kind.id() == self.finding.property,
         };
 

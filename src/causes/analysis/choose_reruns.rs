@@ -22,7 +22,7 @@ use crate::causes::containment::ContainmentEvent;
 use crate::causes::counterfactual::leader_swap::LeaderSwap;
 use crate::causes::counterfactual::necessary_faults::{self, Causes, Suspect, Unknown};
 use crate::causes::counterfactual::pin_fault_targets;
-use crate::causes::counterfactual::rerun::{Question, RerunSetup, Retrial, Shows};
+use crate::causes::counterfactual::rerun::{Question, Reproduction, RerunSetup, Retrial};
 use crate::causes::trace::backward_slice::Strength;
 use crate::oracles::client_harm::{Harm, HarmLog, Period};
 use crate::sim::{FaultId, TimedInput};
@@ -129,7 +129,7 @@ impl CauseAnalysis {
         original: &OriginalRun,
     ) -> Result<(), Omission> {
         for fault in causes.clone().into_keys() {
-            let seems_necessary = self.match_without(&[fault].into()) == Ok(Shows::Nothing);
+            let seems_necessary = self.match_without(&[fault].into()) == Ok(Reproduction::Nothing);
             if !seems_necessary {
                 continue;
             }
@@ -152,9 +152,9 @@ impl CauseAnalysis {
     }
 
     /// Returns how closely the rerun without the `omitted` faults reproduces the finding.
-    fn match_without(&self, omitted: &BTreeSet<FaultId>) -> Result<Shows, Unknown> {
+    fn match_without(&self, omitted: &BTreeSet<FaultId>) -> Result<Reproduction, Unknown> {
         match self.result_without(omitted.clone()) {
-            Some(result) => Ok(result.answer.shows),
+            Some(result) => Ok(result.answer.reproduction),
             None => Err(Unknown(omitted.clone())),
         }
     }

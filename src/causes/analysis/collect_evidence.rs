@@ -3,7 +3,7 @@
 //!
 //! `Measurements` are taken of the original run and of each rerun. `OriginalRun` adds what only the
 //! original's trace (a `Memory`) is searched for. A *primitive* is one low-level effect of a fault,
-//! such as cutting a link. The trace records its application as `EventKind::Pulled`.
+//! such as cutting a link. The trace records its application as `EventKind::PrimitiveApplied`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -139,7 +139,7 @@ impl OriginalRun {
         ));
 
         // Note when and where each fault was applied.
-        let applied = trace.pulled();
+        let applied = trace.applied_primitives();
         let mut original = OriginalRun {
             measurements,
             pinned_inputs: pin_fault_targets::pin(inputs, &applied),
@@ -158,8 +158,10 @@ impl OriginalRun {
     }
 
     fn add_applied_primitive(&mut self, record: &Record, index: &Index) {
-        let EventKind::Pulled { fault, lever: primitive } = &record.what else { return };
-        self.targets.entry(*fault).or_default().extend(primitive.held().unwrap_or_default());
+        let EventKind::PrimitiveApplied { fault, primitive } = &record.what else {
+            return;
+        };
+        self.targets.entry(*fault).or_default().extend(primitive.targets().unwrap_or_default());
         self.primitives.push((*fault, Arc::clone(primitive)));
         let first_effect = index.effects.get(fault).copied().unwrap_or(record.id);
         self.onsets.entry(*fault).or_insert(Onset { at: record.at, first_effect });
@@ -180,7 +182,9 @@ fn errors_in_slice<'a>(measurements: &'a Measurements, slice: &Slice) -> Vec<&'a
     let Some(detector) = &measurements.detector else { return Vec::new() };
     let conditions = detector.log.conditions.iter();
     conditions
-        .filter(|condition| condition.finding().is_some() && slice.holds(condition.first().event))
+        .filter(|condition| {
+            condition.finding().is_some() && slice.contains(condition.first().event)
+        })
         .collect()
 }
 

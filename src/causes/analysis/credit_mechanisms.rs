@@ -62,7 +62,7 @@ impl CauseAnalysis {
         // explained is itself such an event, report it in place of the earliest one.
         for merged in &mut credited {
             let at_finding = original.containments.iter().find(|event| {
-                event.containment.by == merged.containment.by
+                event.containment.mechanism == merged.containment.mechanism
                     && event.containment.at == self.finding.event
             });
             if let Some(event) = at_finding {
@@ -76,7 +76,7 @@ impl CauseAnalysis {
     /// It credits none after a safety violation. After an outage, it credits only those that a
     /// rerun can test. If requests were merely slow, it also credits the quorum.
     fn may_credit(&self, event: &ContainmentEvent) -> bool {
-        let mechanism = event.containment.by;
+        let mechanism = event.containment.mechanism;
         let Some(harm) = Harm::of(&self.finding) else {
             // The finding is an internal error.
             return mechanism == self.finding.property || !self.acts_without_faults(mechanism);
@@ -112,7 +112,7 @@ impl CauseAnalysis {
     /// faults found to be causes.
     fn baseline_count(&self, mechanism: &str) -> u32 {
         let Some(baseline) = self.results.get(&RerunPurpose::Baseline) else { return 0 };
-        let containment_counts = &baseline.answer.ruled;
+        let containment_counts = &baseline.answer.containment_counts;
         containment_counts.get(mechanism).copied().unwrap_or(0)
     }
 }

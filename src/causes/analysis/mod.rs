@@ -29,7 +29,7 @@ use super::conditions::Focus;
 use super::containment::LOOK_AHEAD;
 use super::counterfactual::incremental_run::{Advance, IncrementalRun};
 use super::counterfactual::necessary_faults::Causes;
-use super::counterfactual::rerun::{Answer, FindingCriteria, Question, Retrial, Shows};
+use super::counterfactual::rerun::{Answer, FindingCriteria, Question, Reproduction, Retrial};
 use super::episodes::Episode;
 use super::trace::index::{Memory, RegeneratedTrace, evidence};
 use crate::lab::text::values::ValueNames;
@@ -264,8 +264,8 @@ impl CauseAnalysis {
 
     /// Returns how closely an unchanged rerun reproduces the finding, or `None` if that rerun has
     /// not finished.
-    pub fn shows_again(&self) -> Option<Shows> {
-        self.result_without(BTreeSet::new()).map(|result| result.answer.shows)
+    pub fn shows_again(&self) -> Option<Reproduction> {
+        self.result_without(BTreeSet::new()).map(|result| result.answer.reproduction)
     }
 
     /// Returns what the reruns so far have measured, or `None` if the finding harms no client.
@@ -340,7 +340,7 @@ impl CauseAnalysis {
         self.failure_window.narrow_to_harmed(&measurements.harm, self.end);
         // In a service graph, a few stray failures can begin the episode before its real cause.
         if self.scenario.services().is_some()
-            && let Some(first_fault) = trace.pulled().first()
+            && let Some(first_fault) = trace.applied_primitives().first()
         {
             self.failure_window.include_first_fault(&measurements.harm, first_fault.at);
         }

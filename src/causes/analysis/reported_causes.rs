@@ -18,8 +18,8 @@ impl CauseAnalysis {
         for (&fault, onset) in &original.onsets {
             let Some(confirmed) = self.confirmation_of(fault, slice) else { continue };
             let proposal = slice.proposals.iter().find(|proposal| proposal.fault == fault);
-            let via = proposal.map_or(onset.first_effect, |proposal| proposal.via);
-            causes.push(Named { fault, via, confirmed });
+            let first_effect = proposal.map_or(onset.first_effect, |proposal| proposal.via);
+            causes.push(Named { fault, first_effect, confirmed });
         }
 
         retain_if_any(&mut causes, |cause| !self.is_long_healed(cause, original));

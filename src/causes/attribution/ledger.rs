@@ -101,7 +101,7 @@ impl Ledger {
             EventKind::Client(ClientReport::Returned { call, op, outcome, .. }) => {
                 self.finish_request(call, record.at, Some((op, outcome)));
             }
-            EventKind::Client(ClientReport::GaveUp { call, .. }) => {
+            EventKind::Client(ClientReport::Abandoned { call, .. }) => {
                 self.finish_request(call, record.at, None);
             }
             _ => {}

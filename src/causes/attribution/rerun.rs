@@ -126,7 +126,7 @@ impl Rerun {
             let Advance { simulated, is_done: has_arrived } =
                 self.run.advance(budget, stop, |record, signals| {
                     self.ledger.observe(record, signals);
-                    if matches!(record.what, EventKind::Pulled { .. }) {
+                    if matches!(record.what, EventKind::PrimitiveApplied { .. }) {
                         self.applied.push(record.clone());
                     }
                 });

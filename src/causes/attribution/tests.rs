@@ -128,7 +128,7 @@ fn a_fault_that_changes_nothing_is_never_blamed() {
             wait(&mut session, 1_200);
         }
         for (fault, blame) in Attribution::complete(&session).blames() {
-            if compared(&session, fault).shared.parting.is_none() {
+            if compared(&session, fault).shared.divergence.is_none() {
                 identical += 1;
                 let is_blamed = blame <= Blame::Unclear;
                 wrong.extend(
@@ -363,7 +363,7 @@ fn a_long_queue_keeps_its_period_after_it_has_drained() {
             session.apply(RunCommand::Heal(FaultId(1)));
         }
         wait(&mut session, 20);
-        long.extend((session.scene().nodes[1].inbox > 8).then(|| session.clock()));
+        long.extend((session.snapshot().nodes[1].inbox > 8).then(|| session.clock()));
     }
     let lanes = Assessment::of(&session).error_lanes();
     let lane = lanes.iter().find(|it| matches!(it.subject.kind, ErrorKind::Backlog { .. }));

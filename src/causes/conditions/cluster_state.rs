@@ -103,11 +103,11 @@ impl Cluster {
         self.has_changed = self.configurations.observe(record);
         self.activate_faults(record);
         match (&record.what, record.who) {
-            (EventKind::Pulled { fault, lever: primitive }, _) => {
+            (EventKind::PrimitiveApplied { fault, primitive }, _) => {
                 self.apply(record, Applied { fault: *fault, primitive: Arc::clone(primitive) });
             }
             (EventKind::Healed(fault), _) => self.heal(*fault),
-            (EventKind::Life(state), Some(node)) => self.set_process_state(node, *state),
+            (EventKind::StateChanged(state), Some(node)) => self.set_process_state(node, *state),
             (EventKind::Noted(event), Some(node)) => self.on_protocol_event(node, event),
             _ => {}
         }
@@ -116,7 +116,7 @@ impl Cluster {
     /// Activates the dormant faults that `record` cites as its causes.
     fn activate_faults(&mut self, record: &Record) {
         // Only an event at a node or client counts as an effect. Applying a primitive does not.
-        if record.who.is_none() || matches!(record.what, EventKind::Pulled { .. }) {
+        if record.who.is_none() || matches!(record.what, EventKind::PrimitiveApplied { .. }) {
             return;
         }
         for cause in &record.because {
@@ -165,16 +165,16 @@ impl Cluster {
             ProtocolEvent::Role { role, epoch } => {
                 let tenure = Tenure { node, role, epoch };
                 self.tenures.insert(node, tenure);
-                self.has_changed |= role.leads() || self.is_leader(node);
-                if role.leads() && self.leader.is_none_or(|leader| epoch >= leader.epoch) {
+                self.has_changed |= role.is_leading() || self.is_leader(node);
+                if role.is_leading() && self.leader.is_none_or(|leader| epoch >= leader.epoch) {
                     self.leader = Some(tenure);
                 }
             }
             // `Taken` reports an exhausted connection pool, and `Relieved` the end of an overload.
-            ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
+            ProtocolEvent::Overloaded { .. } | ProtocolEvent::PoolExhausted { .. } => {
                 self.overloaded.insert(node);
             }
-            ProtocolEvent::Relieved => {
+            ProtocolEvent::OverloadCleared => {
                 self.overloaded.remove(&node);
             }
             _ => {}

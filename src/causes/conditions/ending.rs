@@ -81,7 +81,7 @@ impl Totals {
         if let Some((node, decision)) = record.decision() {
             self.count(Counted::Decisions(node, decision.kind), record.at);
         }
-        let EventKind::Withheld { why: reason, from, .. } = record.what else { return };
+        let EventKind::Dropped { why: reason, from, .. } = record.what else { return };
         match (reason, record.who) {
             (DropReason::Fault(fault), Some(to)) if self.monitoring.includes(from, to) => {
                 self.faults_dropping_probes.insert(fault);

@@ -60,7 +60,7 @@ fn shows_primitive(fact: &Fact, primitive: &FaultPrimitive) -> bool {
             is_at_target && matches!(kind, K::Decided { kind: D::TimesOut(..), .. })
         }
         // `Turn` overrides a protocol setting at its targets, which shows in their decisions.
-        P::Turn { .. } => is_at_target && matches!(kind, K::Decided { .. }),
+        P::OverrideSwitch { .. } => is_at_target && matches!(kind, K::Decided { .. }),
         P::Link { .. } | P::Omit { .. } => shows_network_fault(fact, primitive),
         _ => shows_node_fault(fact, primitive),
     }

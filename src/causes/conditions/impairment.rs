@@ -72,14 +72,14 @@ impl<'a> LinkEnds<'a> {
 pub(super) fn impairment_of(primitive: &FaultPrimitive) -> Option<Impairment> {
     use FaultPrimitive as P;
     match primitive {
-        P::Link { from, to, fate: link } => impairment_of_link(&LinkEnds::of(from, to), link),
+        P::Link { from, to, impairment: link } => impairment_of_link(&LinkEnds::of(from, to), link),
         P::Omit { rate, .. } if *rate != Rate::ALWAYS => Some(Impairment::LosesMessages),
-        P::Write { trouble: DiskFault::Hangs, .. } => Some(Impairment::DiskBlocked),
-        P::Write { trouble: DiskFault::Slow(_), .. } => Some(Impairment::SlowDisk),
+        P::Write { fault: DiskFault::Hangs, .. } => Some(Impairment::DiskBlocked),
+        P::Write { fault: DiskFault::Slow(_), .. } => Some(Impairment::SlowDisk),
         // `Service` lengthens the time that a node needs to handle each message.
         P::Service { .. } => Some(Impairment::Slow),
         P::Gray { rate, .. } if *rate != Rate::NEVER => Some(Impairment::Gray),
-        P::Reject { how: Rejection::Error, .. } => Some(Impairment::Gray),
+        P::Reject { rejection: Rejection::Error, .. } => Some(Impairment::Gray),
         P::Lie { .. } => Some(Impairment::Byzantine),
         _ => None,
     }
@@ -116,7 +116,7 @@ pub(super) fn impaired_by(primitive: &FaultPrimitive) -> &[Address] {
 /// Returns the nodes that a primitive targets. For a link, they are the smaller of its two ends, or
 /// the senders if the ends are the same size.
 pub(super) fn targets_of(primitive: &FaultPrimitive) -> &[Address] {
-    primitive.held().unwrap_or_default()
+    primitive.targets().unwrap_or_default()
 }
 
 /// Returns whether a primitive is a link fault whose two ends are the same size.
@@ -128,12 +128,12 @@ pub(super) fn has_equal_ends(primitive: &FaultPrimitive) -> bool {
 /// Returns whether a primitive drops every message from `sender` to `receiver`.
 pub(super) fn drops_all(primitive: &FaultPrimitive, sender: Address, receiver: Address) -> bool {
     match primitive {
-        FaultPrimitive::Link { from, to, fate: link } => {
+        FaultPrimitive::Link { from, to, impairment: link } => {
             link.loss == Rate::ALWAYS
                 && from.members().contains(&sender)
                 && to.members().contains(&receiver)
         }
-        FaultPrimitive::Omit { node: targets, way: direction, rate } => {
+        FaultPrimitive::Omit { node: targets, direction, rate } => {
             let end = if *direction == Direction::Send { sender } else { receiver };
             *rate == Rate::ALWAYS && targets.members().contains(&end)
         }

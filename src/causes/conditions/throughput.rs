@@ -137,7 +137,7 @@ impl NodeMeters {
         let queue_rates = self.queue.end_second();
         let is_slow = cluster.all_impairments.contains(&(Impairment::Slow, node));
 
-        let Some(service) = graph.and_then(|graph| graph.of(node)) else {
+        let Some(service) = graph.and_then(|graph| graph.service_of(node)) else {
             return replica_overrun(request_rates, message_rates, is_slow);
         };
         // A queue is behind only if it holds more messages than its consumers can work on at once.
@@ -158,7 +158,7 @@ impl NodeMeters {
         let working_time = u64::from(rates.handled) * service.mean_service_time().0;
         let available_time = u64::from(service.spec.workers) * SECOND.0;
         let is_mostly_working = working_time * 2 >= available_time;
-        let bottleneck = if is_mostly_working || is_slow || service.needs.is_empty() {
+        let bottleneck = if is_mostly_working || is_slow || service.dependencies.is_empty() {
             Bottleneck::Requests
         } else {
             Bottleneck::Dependency
@@ -235,7 +235,7 @@ impl Throughput {
             // Count a message as an arrival when it is sent. Take that back if it is dropped
             // (`Withheld`) for any reason but the recipient's load.
             EventKind::Sent { to, detail } => self.count(*to, detail, Meter::add_arrival),
-            EventKind::Withheld { detail, why: reason, .. } if !is_due_to_load(*reason) => {
+            EventKind::Dropped { detail, why: reason, .. } if !is_due_to_load(*reason) => {
                 self.count(node, detail, Meter::cancel_arrival);
             }
             // A replica handles a message on delivery. For services, see `observe_instance`.
@@ -277,18 +277,18 @@ impl Throughput {
     /// Returns how many messages of one instance of a queue its consumers can work on at once.
     fn consumer_concurrency(&self, instance: Address) -> Option<u32> {
         let graph = self.graph.as_ref()?;
-        let queue = graph.of(instance)?;
-        let consumer = &graph.parts[*queue.needs.first()?];
+        let queue = graph.service_of(instance)?;
+        let consumer = &graph.services[*queue.dependencies.first()?];
         // The workers of the consumer service are shared among the queue's instances (`copies`).
         let all_workers = consumer.spec.workers * u32::from(consumer.min_instances);
-        let workers = all_workers / u32::from(queue.spec.copies);
+        let workers = all_workers / u32::from(queue.spec.replicas);
         let limit = queue.spec.message_queue.as_ref()?.max_in_flight;
         Some(limit.unwrap_or(workers).min(workers))
     }
 
     /// Counts the requests that an instance of a service receives and answers.
     fn observe_instance(&mut self, instance: Address, record: &Record) {
-        let Some(service) = self.graph.as_ref().and_then(|graph| graph.of(instance)) else {
+        let Some(service) = self.graph.as_ref().and_then(|graph| graph.service_of(instance)) else {
             return;
         };
         let workers = service.spec.workers;
@@ -307,7 +307,7 @@ impl Throughput {
                 }
                 meters.unanswered = meters.unanswered.saturating_sub(1);
             }
-            EventKind::Life(ProcessState::Down)
+            EventKind::StateChanged(ProcessState::Down)
             | EventKind::Noted(ProtocolEvent::Instance(InstanceEvent::Restarted(_))) => {
                 meters.unanswered = 0;
             }
@@ -335,9 +335,9 @@ impl Throughput {
             if has_limit_changed || !is_record_in_next_second || cluster.is_stopped(node) {
                 continue;
             }
-            let unavailable = match graph.and_then(|graph| graph.of(node)) {
+            let unavailable = match graph.and_then(|graph| graph.service_of(node)) {
                 Some(service) => {
-                    cluster.unavailable(service.copies().filter(|other| *other != node))
+                    cluster.unavailable(service.instances().filter(|other| *other != node))
                 }
                 None => Vec::new(),
             };

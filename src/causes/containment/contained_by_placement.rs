@@ -45,8 +45,8 @@ fn placement_containment(
 ) -> Option<ContainmentEvent> {
     // Find the record at which the fault was first applied (`Pulled`). Its primitive, which
     // `applied_primitive` returns, lists the nodes that the domain resolved to.
-    let application = trace.pulled().into_iter().find(
-        |record| matches!(record.what, EventKind::Pulled { fault: applied, .. } if applied == fault),
+    let application = trace.applied_primitives().into_iter().find(
+        |record| matches!(record.what, EventKind::PrimitiveApplied { fault: applied, .. } if applied == fault),
     )?;
     let (selector, _) = applied_primitive(application)?.groups();
     let targets = selector.members();
@@ -61,7 +61,7 @@ fn placement_containment(
     };
     let names = english::list(targets, "and");
     let text =
-        format!("only {names} {verb} that {}, so the other nodes kept serving", domain.word());
+        format!("only {names} {verb} that {}, so the other nodes kept serving", domain.name());
     Some(ContainmentEvent::once(mechanism, response, text, vec![fault]))
 }
 
@@ -72,7 +72,7 @@ fn first_response_after(trace: &dyn Memory, index: &Index, fault: EventId) -> Op
         |record: &Record| matches!(record.what, EventKind::Client(ClientReport::Returned { .. }));
     // `calls` holds the records of each request, from its start to its end.
     index
-        .calls
+        .request_records
         .iter()
         .filter(|((sender, _), _)| matches!(sender, Address::Client(_)))
         .filter(|(_, records)| records.first().is_some_and(|start| *start > fault))

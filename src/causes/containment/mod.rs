@@ -51,7 +51,7 @@ impl ContainmentEvent {
         text: String,
         faults: Vec<FaultId>,
     ) -> ContainmentEvent {
-        let containment = Containment { by: mechanism, at, text, confirmed: None };
+        let containment = Containment { mechanism, at, text, confirmed: None };
         ContainmentEvent { containment, faults, occurrences: 1, enabled_by: None }
     }
 
@@ -62,7 +62,7 @@ impl ContainmentEvent {
         if let Some(fault) = self.enabled_by {
             return Some(Question::Rest([fault].into()));
         }
-        match self.containment.by {
+        match self.containment.mechanism {
             // These spread the nodes over zones or software versions, so that one fault hits only a
             // minority. They have no switch, so undo them by letting the fault hit a majority.
             "anti-affinity" | "staggered versions" => {
@@ -75,7 +75,7 @@ impl ContainmentEvent {
     /// Returns whether the mechanism leaves no event in the trace. An explanation says that such a
     /// mechanism helped only if a rerun without it has more failures.
     pub fn is_presumed(&self) -> bool {
-        PRESUMED_MECHANISMS.contains(&self.containment.by)
+        PRESUMED_MECHANISMS.contains(&self.containment.mechanism)
     }
 }
 
@@ -88,7 +88,7 @@ pub(super) fn merge_by_mechanism<'a>(
     let mut merged: Vec<ContainmentEvent> = Vec::new();
     for event in events {
         let same_mechanism = merged.iter_mut().find(|other| {
-            other.containment.by == event.containment.by
+            other.containment.mechanism == event.containment.mechanism
                 && other.confirming_rerun() == event.confirming_rerun()
         });
         let Some(earliest) = same_mechanism else {

@@ -7,8 +7,6 @@ use std::fmt;
 
 use super::pin_fault_targets;
 use super::remedy_candidates::{SafetyEffect, safety_effect};
-#[doc(hidden)]
-pub use crate::compat::types::causes_counterfactual_variants::*;
 use crate::incidents::builtin_summaries::Incident;
 use crate::lab::parse::name_lookup;
 use crate::lab::session::same_targets::for_rerun;

@@ -65,7 +65,7 @@ fn describe_effects(
     let Some(affected) = affected else { return verdict.to_owned() };
 
     let messages = describe_messages(affected);
-    let failures_avoided = spared(session, session.journal(), fault.id);
+    let failures_avoided = failures_avoided(session, session.journal(), fault.id);
     match failures_avoided {
         0 => format!("{verdict}, after affecting {messages}"),
         fewer => format!(
@@ -77,7 +77,7 @@ fn describe_effects(
 
 /// Returns how many fewer failures a rerun without `fault` has, or 0 if the difference is within
 /// random variation.
-pub fn spared(session: &Session, inputs: &[TimedInput], fault: FaultId) -> usize {
+pub fn failures_avoided(session: &Session, inputs: &[TimedInput], fault: FaultId) -> usize {
     match Attribution::of_fault(session, inputs, fault) {
         Some(blame) => blame.shares().iter().map(|share| share.reduction as usize).sum(),
         None => 0,
@@ -136,7 +136,7 @@ fn affected_messages(session: &Session, index: &Index) -> SmallMap<FaultId, Mess
 const fn recipient_of(record: &Record) -> Option<Address> {
     match record.what {
         EventKind::Sent { to, .. } => Some(to),
-        EventKind::Delivered { .. } | EventKind::Withheld { .. } => record.who,
+        EventKind::Delivered { .. } | EventKind::Dropped { .. } => record.who,
         _ => None,
     }
 }
@@ -148,7 +148,8 @@ fn fault_behind(session: &Session, index: &Index, cause: EventId) -> Option<Faul
         return Some(*fault);
     }
     // A `Life` record is a change of process state.
-    let stop = session.record(cause).filter(|record| matches!(record.what, EventKind::Life(_)))?;
+    let stop =
+        session.record(cause).filter(|record| matches!(record.what, EventKind::StateChanged(_)))?;
     if let Some(fault) = cited_fault(stop, index) {
         return Some(fault);
     }

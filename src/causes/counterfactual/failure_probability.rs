@@ -12,8 +12,6 @@ use super::rerun::{FindingCriteria, GRACE, Question, RerunSetup, Retrial};
 use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
 use crate::causes::trace::shorten_causal_path::informativeness;
-#[doc(hidden)]
-pub use crate::compat::types::causes_counterfactual_failure_probability::*;
 use crate::lab::Session;
 use crate::lab::text::trace_record::{Tense, sentence};
 use crate::lab::text::typography::LEVELS;
@@ -212,7 +210,7 @@ impl FailureProbability {
     }
 
     /// Returns the failure probability at each sample time, in time order.
-    pub fn odds(&self) -> Vec<ProbabilitySample> {
+    pub fn samples(&self) -> Vec<ProbabilitySample> {
         self.samples.iter().map(|sample| sample.probability).collect()
     }
 
@@ -225,7 +223,7 @@ impl FailureProbability {
     /// Renders the probabilities as a sparkline with one bar per sample.
     pub fn bars(&self) -> String {
         let mut bars = String::new();
-        for sample in self.odds() {
+        for sample in self.samples() {
             // `LEVELS[n]` is a bar n eighths high. Show even a probability of 0 as the lowest bar.
             let eighths = sample.failed * 8 / sample.of.max(1);
             bars.push(LEVELS[eighths.max(1) as usize]);
@@ -235,8 +233,8 @@ impl FailureProbability {
 
     /// Describes when the failure became much more likely or, if there is no such point, how much
     /// it depends on timing.
-    pub fn tell(&self, session: &Session, chain: &Chain) -> String {
-        let samples = self.odds();
+    pub fn describe(&self, session: &Session, chain: &Chain) -> String {
+        let samples = self.samples();
         match self.turning_point() {
             Some(index) => describe_rise(session, chain, samples[index - 1], samples[index]),
             None => describe_timing_dependence(&samples),
@@ -257,7 +255,7 @@ fn describe_rise(
         .filter_map(|id| session.record(*id))
         .filter(|record| (before.at..=after.at).contains(&record.at))
         .max_by_key(|record| informativeness(record));
-    let terms = &session.scenario().protocol.entry().words;
+    let terms = &session.scenario().protocol.entry().terminology;
     let event = match key_record {
         Some(record) => format!(", when {}", sentence(record, terms, Tense::Past)),
         None => String::new(),

@@ -42,7 +42,7 @@ struct Succession {
 impl Leaders {
     pub fn observe(&mut self, record: &Record) {
         if let EventKind::Noted(ProtocolEvent::Role { role, .. }) = record.what
-            && role.leads()
+            && role.is_leading()
             && let Some(winner) = record.who
         {
             self.elections.push(Election { at: record.at, winner });
@@ -98,7 +98,7 @@ struct RemainingFault<'a> {
 
 impl RemainingFault<'_> {
     fn targets(&self, node: Address) -> bool {
-        let mut targets = self.plan.steps.iter().filter_map(|(_, primitive)| primitive.held());
+        let mut targets = self.plan.steps.iter().filter_map(|(_, primitive)| primitive.targets());
         targets.any(|nodes| nodes.contains(&node))
     }
 

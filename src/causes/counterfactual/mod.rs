@@ -15,6 +15,3 @@ mod remedy_results;
 pub mod remedy_search;
 pub mod rerun;
 mod standard_fixes;
-
-#[doc(hidden)]
-pub use crate::compat::modules::causes_counterfactual::*;

@@ -15,7 +15,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::rerun::Shows;
+use super::rerun::Reproduction;
 use crate::causes::chain::Confirmed;
 use crate::causes::trace::backward_slice::Strength;
 use crate::sim::FaultId;
@@ -35,7 +35,7 @@ const SETS_MAX: usize = 3;
 pub type Suspect = (FaultId, Strength);
 
 /// Takes a set of faults to omit, and returns how closely that rerun reproduces the finding.
-type RerunWithout<'a> = dyn FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown> + 'a;
+type RerunWithout<'a> = dyn FnMut(&BTreeSet<FaultId>) -> Result<Reproduction, Unknown> + 'a;
 
 /// Returns the candidate faults in `suspects` that caused the finding. Returns `None` if a rerun
 /// with all faults does not reproduce the finding. `rerun_without` takes a set of faults to omit,
@@ -45,10 +45,10 @@ type RerunWithout<'a> = dyn FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown> 
 /// Returns the rerun that is needed before the search can continue.
 pub fn decide(
     suspects: &[Suspect],
-    mut rerun_without: impl FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown>,
+    mut rerun_without: impl FnMut(&BTreeSet<FaultId>) -> Result<Reproduction, Unknown>,
 ) -> Result<Option<Causes>, Unknown> {
     let with_all_faults = rerun_without(&BTreeSet::new())?;
-    if with_all_faults == Shows::Nothing {
+    if with_all_faults == Reproduction::Nothing {
         return Ok(None);
     }
 
@@ -73,7 +73,7 @@ pub fn decide(
 fn add_minimal_sets(
     causes: &mut Causes,
     suspects: &[Suspect],
-    with_all_faults: Shows,
+    with_all_faults: Reproduction,
     rerun_without: &mut RerunWithout<'_>,
 ) -> Result<(), Unknown> {
     // The faults of the sets found so far. Later reruns omit them, and so find a different set.
@@ -106,7 +106,7 @@ struct SetSearch<'a> {
     found: &'a BTreeSet<FaultId>,
     /// The candidates that are neither necessary nor in one of those sets.
     remaining: &'a BTreeSet<FaultId>,
-    with_all_faults: Shows,
+    with_all_faults: Reproduction,
 }
 
 impl SetSearch<'_> {
@@ -157,7 +157,7 @@ impl SetSearch<'_> {
 /// Returns the rerun that is needed before the search can continue.
 pub fn each_alone(
     suspects: &[Suspect],
-    mut rerun_without: impl FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown>,
+    mut rerun_without: impl FnMut(&BTreeSet<FaultId>) -> Result<Reproduction, Unknown>,
 ) -> Result<Causes, Unknown> {
     let with_all_faults = rerun_without(&BTreeSet::new())?;
     let mut causes = Causes::new();
@@ -175,7 +175,7 @@ fn minimal_set(
     suspects: &[Suspect],
     candidates: &BTreeSet<FaultId>,
     excluded: &BTreeSet<FaultId>,
-    with_all_faults: Shows,
+    with_all_faults: Reproduction,
     rerun_without: &mut RerunWithout<'_>,
 ) -> Result<BTreeSet<FaultId>, Unknown> {
     let mut omitted = excluded.clone();
@@ -198,10 +198,10 @@ fn minimal_set(
 /// Returns the match needed to rule out a fault as a cause, that is, how closely a rerun without
 /// the fault must reproduce the finding. A fault that the trace links strongly to the finding needs
 /// `level`. A weakly linked one needs at most `Shows::Alike` (a similar finding).
-fn required_match(strength: Strength, level: Shows) -> Shows {
+fn required_match(strength: Strength, level: Reproduction) -> Reproduction {
     match strength {
         Strength::Strong => level,
-        Strength::Weak => level.min(Shows::Alike),
+        Strength::Weak => level.min(Reproduction::Alike),
     }
 }
 
@@ -220,7 +220,7 @@ mod tests {
     fn causes(count: u32, comes: impl Fn(&dyn Fn(u32) -> bool) -> bool) -> Vec<(u32, Confirmed)> {
         let ask = |gone: &BTreeSet<FaultId>| {
             let there = comes(&|k| !gone.contains(&FaultId(k)));
-            Ok(if there { Shows::Exactly } else { Shows::Nothing })
+            Ok(if there { Reproduction::Exactly } else { Reproduction::Nothing })
         };
         let decided = decide(&suspects(count), ask).expect("every answer is known");
         let decided = decided.expect("the finding is there with all faults");
@@ -260,9 +260,9 @@ mod tests {
     fn a_weak_candidate_is_ruled_out_if_a_similar_finding_remains() {
         let ask = |gone: &BTreeSet<FaultId>| {
             Ok(match (gone.contains(&FaultId(1)), gone.contains(&FaultId(2))) {
-                (_, true) => Shows::Nothing,
-                (true, false) => Shows::Alike,
-                (false, false) => Shows::Exactly,
+                (_, true) => Reproduction::Nothing,
+                (true, false) => Reproduction::Alike,
+                (false, false) => Reproduction::Exactly,
             })
         };
         let suspects = [(FaultId(1), Strength::Weak), (FaultId(2), Strength::Strong)];
@@ -274,7 +274,7 @@ mod tests {
     fn a_strong_candidate_is_preferred_to_an_interchangeable_weak_one() {
         let ask = |gone: &BTreeSet<FaultId>| {
             let left = [1, 2].iter().any(|k| !gone.contains(&FaultId(*k)));
-            Ok(if left { Shows::Exactly } else { Shows::Nothing })
+            Ok(if left { Reproduction::Exactly } else { Reproduction::Nothing })
         };
         let suspects = [(FaultId(1), Strength::Weak), (FaultId(2), Strength::Strong)];
         let decided = decide(&suspects, ask).expect("every answer is known");
@@ -286,7 +286,7 @@ mod tests {
         let ask = |gone: &BTreeSet<FaultId>| {
             let has = |k| !gone.contains(&FaultId(k));
             let there = has(3) && (has(1) || has(2));
-            Ok(if there { Shows::Exactly } else { Shows::Nothing })
+            Ok(if there { Reproduction::Exactly } else { Reproduction::Nothing })
         };
         let weak = [1, 2].map(|k| (FaultId(k), Strength::Weak));
         let suspects = [weak[0], weak[1], (FaultId(3), Strength::Strong)];

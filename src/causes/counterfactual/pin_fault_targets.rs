@@ -72,7 +72,7 @@ fn pin_plan(plan: &Plan, injected_at: Instant, applied: &[AppliedStep]) -> Plan 
         // steps that were never applied, because the rollout may get further in a rerun.
         steps.extend(plan.steps.iter().skip(applied.len()).cloned());
     }
-    Plan { after: None, steps, then: Vec::new(), ..plan.clone() }
+    Plan { after: None, steps, follow_ups: Vec::new(), ..plan.clone() }
 }
 
 /// Lists the times after its injection for which `plan` schedules a primitive.
@@ -83,7 +83,9 @@ fn planned_delays(plan: &Plan) -> Vec<Span> {
         delays.push(delay);
         // The follow-ups (`then`) of a single step are timed from that step.
         if plan.steps.len() == 1 {
-            delays.extend(plan.then.iter().map(|(follow_up_delay, _)| delay + *follow_up_delay));
+            delays.extend(
+                plan.follow_ups.iter().map(|(follow_up_delay, _)| delay + *follow_up_delay),
+            );
         }
     }
     delays
@@ -180,12 +182,12 @@ fn widen(plan: &mut Plan, nodes: u16) {
 fn applied_until(session: &Session, end: Instant) -> Vec<Record> {
     let has_whole_trace = session.memory_begins() == EventId(0);
     if has_whole_trace {
-        return Memory::pulled(session).into_iter().cloned().collect();
+        return Memory::applied_primitives(session).into_iter().cloned().collect();
     }
     let mut replay = session.trial(session.journal().to_vec(), TraceLevel::Milestones);
     let mut applied = Vec::new();
     replay.run(end, |record, _| {
-        if matches!(record.what, EventKind::Pulled { .. }) {
+        if matches!(record.what, EventKind::PrimitiveApplied { .. }) {
             applied.push(record.clone());
         }
         ControlFlow::Continue(())
@@ -196,7 +198,7 @@ fn applied_until(session: &Session, end: Instant) -> Vec<Record> {
 fn applied_by_fault(applied: &[&Record]) -> SmallMap<FaultId, Vec<AppliedStep>> {
     let mut steps: SmallMap<FaultId, Vec<AppliedStep>> = SmallMap::new();
     for record in applied {
-        if let EventKind::Pulled { fault, lever: primitive } = &record.what {
+        if let EventKind::PrimitiveApplied { fault, primitive } = &record.what {
             let step = AppliedStep { at: record.at, primitive: (**primitive).clone() };
             steps.entry(*fault).or_default().push(step);
         }
@@ -207,7 +209,7 @@ fn applied_by_fault(applied: &[&Record]) -> SmallMap<FaultId, Vec<AppliedStep>> 
 /// Iterates over the targets of all of a plan's primitives, including the follow-up ones.
 pub(super) fn selectors_mut(plan: &mut Plan) -> impl Iterator<Item = &mut NodeSelector> {
     let steps = plan.steps.iter_mut().map(|(_, primitive)| primitive);
-    let follow_ups = plan.then.iter_mut().map(|(_, primitive)| primitive);
+    let follow_ups = plan.follow_ups.iter_mut().map(|(_, primitive)| primitive);
     steps.chain(follow_ups).flat_map(groups_mut)
 }
 
@@ -266,7 +268,10 @@ mod tests {
         let only =
             |these: &[u16]| NodeSelector::Only(these.iter().copied().map(Address::Node).collect());
         let cut = |from, to| {
-            (StartCondition::NOW, FaultPrimitive::Link { from, to, fate: LinkImpairment::CUT })
+            (
+                StartCondition::NOW,
+                FaultPrimitive::Link { from, to, impairment: LinkImpairment::CUT },
+            )
         };
         let plan = |inside: &[u16], outside: &[u16]| {
             let steps = vec![cut(only(inside), only(outside)), cut(only(outside), only(inside))];

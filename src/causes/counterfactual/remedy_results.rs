@@ -36,7 +36,7 @@ impl Remedies {
         // the weighted number of failures that remain.
         remedies.sort_by_key(|remedy| {
             let position = fixes.iter().position(|fix| fix.change == remedy.change);
-            (remedy.outcome, position.unwrap_or(FIXES_MAX), remedy.price)
+            (remedy.outcome, position.unwrap_or(FIXES_MAX), remedy.failure_score)
         });
         remedies
     }
@@ -61,9 +61,9 @@ impl Remedies {
         Some(Remedy {
             change,
             outcome,
-            left: (after as u32, before as u32),
-            price: weighted_failures(rerun),
-            breaks,
+            failures: (after as u32, before as u32),
+            failure_score: weighted_failures(rerun),
+            violated_properties: breaks,
             is_apt: grade.is_some_and(|grade| grade != Grade::Unsafe),
         })
     }
@@ -135,12 +135,12 @@ impl Remedies {
         let faulty_nodes = targets.flatten().collect::<BTreeSet<_>>().len();
 
         // Do not suggest adding nodes if the cluster already tolerates that many being down.
-        if faulty_nodes <= usize::from(self.scenario().bound().down) {
+        if faulty_nodes <= usize::from(self.scenario().bound().crashed) {
             return None;
         }
         // If even the enlarged cluster tolerates fewer Byzantine nodes than the faults affected,
         // adding nodes only makes the violation rarer. It is then not a real fix.
-        let byzantine_max = usize::from(changed.bound().liars);
+        let byzantine_max = usize::from(changed.bound().byzantine);
         if harm.is_unsafe() && faulty_nodes > byzantine_max {
             return Some(SafetyEffect::Tuning);
         }

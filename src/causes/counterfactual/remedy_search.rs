@@ -14,7 +14,7 @@ use super::remedy_candidates::{self, SafetyEffect, safety_effect};
 use super::rerun::GRACE;
 use super::standard_fixes;
 use crate::causes::analysis::Progress;
-pub use crate::causes::render::fixes::tell;
+pub use crate::causes::render::fixes::summarise_fixes;
 use crate::lab::scenario::build_simulation::journal;
 use crate::lab::session::same_targets::for_rerun;
 use crate::lab::{Change, CustomProtocol, Scenario, Session, Trial};
@@ -65,7 +65,7 @@ pub enum Outcome {
 
 impl Outcome {
     /// Returns the display label.
-    pub const fn word(self) -> &'static str {
+    pub const fn label(self) -> &'static str {
         match self {
             Outcome::Prevented => "prevented",
             Outcome::Less => "less",
@@ -82,13 +82,13 @@ pub struct Remedy {
     pub outcome: Outcome,
     /// The number of failures of the kind being explained, as (with the change, without the
     /// change). Both counts come from reruns with the original seed.
-    pub left: (u32, u32),
+    pub failures: (u32, u32),
     /// Weighted number of failures in the rerun with this change. A slow response counts as 1, and
     /// any other failure as 4.
-    pub price: u32,
+    pub failure_score: u32,
     /// The safety properties that are violated in the rerun with this change. Empty if the original
     /// run already violates one.
-    pub breaks: Vec<&'static str>,
+    pub violated_properties: Vec<&'static str>,
     /// Whether the change can be recommended: several seeds confirm it, and it is safe.
     pub is_apt: bool,
 }
@@ -174,7 +174,7 @@ impl Remedies {
         }
 
         let original_scenario = for_rerun(session);
-        let event_count = session.position().moves.max(1);
+        let event_count = session.position().steps.max(1);
         let mut changes = remedy_candidates::candidate_changes(session, &original_scenario);
         // Try as many changes as the budget allows, and always the standard fixes.
         changes.truncate((PHASE_EVENT_BUDGET / event_count).max(CANDIDATES_MIN) as usize);

@@ -14,8 +14,6 @@ use super::incremental_run::{Advance, IncrementalRun};
 use super::pin_fault_targets;
 use crate::causes::containment::QUORUM;
 use crate::causes::trace::index::cites_interference;
-#[doc(hidden)]
-pub use crate::compat::types::causes_counterfactual_rerun::*;
 use crate::lab::{CustomProtocol, Scenario, Trial};
 use crate::oracles;
 use crate::oracles::{Finding, Severity, Signal, Subject};
@@ -49,7 +47,7 @@ pub enum Question {
 
 /// How closely a rerun reproduces a finding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Shows {
+pub enum Reproduction {
     /// No similar finding occurs.
     #[default]
     Nothing,
@@ -63,7 +61,7 @@ pub enum Shows {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Answer {
     /// How closely the finding was reproduced.
-    pub shows: Shows,
+    pub reproduction: Reproduction,
     /// Property and subject of each failure, violation and stall.
     pub failures: BTreeSet<(&'static str, Subject)>,
     /// The subject (such as a request) and start time of each failure. A request's failure starts
@@ -72,13 +70,13 @@ pub struct Answer {
     /// Property and subject of each internal error since the faults began to act.
     pub errors: BTreeSet<(&'static str, Subject)>,
     /// Number of times each mechanism contained an error.
-    pub ruled: BTreeMap<&'static str, u32>,
+    pub containment_counts: BTreeMap<&'static str, u32>,
 }
 
 impl Answer {
     /// Returns whether the rerun has the original finding, or a similar one.
     pub(crate) fn reproduces_finding(&self) -> bool {
-        self.shows != Shows::Nothing
+        self.reproduction != Reproduction::Nothing
     }
 }
 
@@ -171,13 +169,13 @@ impl FindingCriteria {
 
     /// Returns how closely a rerun's finding about the subject `other` matches the original
     /// finding. Epoch and log slot numbers are ignored, because they differ between runs.
-    fn match_quality(&self, other: Subject) -> Shows {
+    fn match_quality(&self, other: Subject) -> Reproduction {
         match (self.subject, other) {
             (Subject::Epoch(_), Subject::Epoch(_)) | (Subject::Slot(_), Subject::Slot(_)) => {
-                Shows::Exactly
+                Reproduction::Exactly
             }
-            _ if self.subject == other => Shows::Exactly,
-            _ => Shows::Alike,
+            _ if self.subject == other => Reproduction::Exactly,
+            _ => Reproduction::Alike,
         }
     }
 }
@@ -336,7 +334,7 @@ impl Retrial {
             }
         }
         if self.observer.active.contains(&self.observer.criteria.subject) {
-            answer.shows = Shows::Exactly;
+            answer.reproduction = Reproduction::Exactly;
         }
         answer
     }
@@ -361,12 +359,12 @@ impl Observer {
     fn observe(&mut self, record: &Record, signals: &[Signal]) {
         match record.what {
             EventKind::Noted(ProtocolEvent::Contained { by: mechanism, .. }) => {
-                *self.answer.ruled.entry(mechanism).or_default() += 1;
+                *self.answer.containment_counts.entry(mechanism).or_default() += 1;
                 self.match_containment(record, mechanism);
             }
             // Treat a message lost to a fault or a stopped recipient as an error that the quorum
             // masked.
-            EventKind::Withheld { .. } if cites_interference(record) => {
+            EventKind::Dropped { .. } if cites_interference(record) => {
                 self.match_containment(record, QUORUM);
             }
             EventKind::Client(ClientReport::Called { call, .. }) => {
@@ -400,7 +398,8 @@ impl Observer {
             && mechanism == criteria.property
             && (criteria.since..=criteria.until).contains(&record.at)
         {
-            self.answer.shows = self.answer.shows.max(criteria.match_quality(Subject::Node(node)));
+            self.answer.reproduction =
+                self.answer.reproduction.max(criteria.match_quality(Subject::Node(node)));
         }
     }
 
@@ -435,15 +434,15 @@ impl Observer {
         }
 
         let quality = criteria.match_quality(finding.subject);
-        if finding.at <= criteria.at && quality == Shows::Exactly {
+        if finding.at <= criteria.at && quality == Reproduction::Exactly {
             self.active.insert(finding.subject);
         }
         // Ignore a finding before `criteria.since`, unless it is about the same request as the
         // original finding. That request may finish sooner in the rerun and still be too slow.
-        let is_same_request =
-            quality == Shows::Exactly && criteria.requested_at.is_some_and(|at| at < finding.at);
+        let is_same_request = quality == Reproduction::Exactly
+            && criteria.requested_at.is_some_and(|at| at < finding.at);
         if finding.at >= criteria.since || is_same_request {
-            self.answer.shows = self.answer.shows.max(quality);
+            self.answer.reproduction = self.answer.reproduction.max(quality);
         }
     }
 

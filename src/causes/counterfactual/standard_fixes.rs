@@ -68,8 +68,8 @@ struct Pool {
 fn pool_timeouts(session: &Session, graph: &ServiceGraph) -> Vec<String> {
     let mut pools = Vec::new();
     for service in overloaded_services(session, graph) {
-        let caller = &graph.parts[service];
-        for dependency in 0..caller.needs.len() {
+        let caller = &graph.services[service];
+        for dependency in 0..caller.dependencies.len() {
             let call = caller.need(dependency);
             // A pool with a connection for each worker cannot run out, unless a worker makes calls
             // in parallel or holds on to its connection.
@@ -85,9 +85,9 @@ fn pool_timeouts(session: &Session, graph: &ServiceGraph) -> Vec<String> {
 
     let mut settings = Vec::new();
     for Pool { service, dependency, .. } in pools.into_iter().take(POOLS_MAX) {
-        let caller = &graph.parts[service];
+        let caller = &graph.services[service];
         let call = caller.need(dependency);
-        let callee = &graph.parts[caller.needs[dependency]].name;
+        let callee = &graph.services[caller.dependencies[dependency]].name;
         // The wait now ends when a caller gives up, or at the call's own timeout. Try fractions of
         // that time.
         let longest_wait =
@@ -128,19 +128,18 @@ fn real_health_checks(session: &Session, graph: &ServiceGraph) -> Vec<String> {
     }
 
     let mut settings = Vec::new();
-    for service in &graph.parts {
-        let check = &service.spec.check;
-        let has_faulty_instance = service.copies().any(|instance| faulty.contains(&instance));
-        let has_healthy_instance = service.copies().any(|instance| !faulty.contains(&instance));
-        let has_shallow_check = !check.is_absent() && !check.sends_request();
-        if !(has_faulty_instance && has_healthy_instance && has_shallow_check) {
+    for service in &graph.services {
+        let Some(check) = &service.spec.health_check else { continue };
+        let has_faulty_instance = service.instances().any(|instance| faulty.contains(&instance));
+        let has_healthy_instance = service.instances().any(|instance| !faulty.contains(&instance));
+        if check.sends_request || !(has_faulty_instance && has_healthy_instance) {
             continue;
         }
         let path = format!("{}.health_check", service.name);
         settings.push(format!("{path}.sends_request = true"));
         // Also try a shorter interval. At the default one, three failed checks take longer than
         // many faults last.
-        if check.every > CHECK_INTERVAL {
+        if check.interval > CHECK_INTERVAL {
             settings
                 .push(format!("{path}.sends_request = true, {path}.interval = {CHECK_INTERVAL}"));
         }
@@ -154,8 +153,9 @@ fn shortest_caller_timeout(graph: &ServiceGraph, service: usize) -> Span {
     let mut seen = BTreeSet::from([service]);
     let mut unvisited = vec![service];
     while let Some(callee) = unvisited.pop() {
-        for (index, caller) in graph.parts.iter().enumerate() {
-            let Some(dependency) = caller.needs.iter().position(|needed| *needed == callee) else {
+        for (index, caller) in graph.services.iter().enumerate() {
+            let Some(dependency) = caller.dependencies.iter().position(|needed| *needed == callee)
+            else {
                 continue;
             };
             // Only the queue itself waits for its consumers. Its callers do not.

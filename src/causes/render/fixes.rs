@@ -93,12 +93,12 @@ fn format_mean(total: u64, seeds: u64) -> String {
 }
 
 /// Summarises the confirmed remedies in at most three sentences.
-pub fn tell(remedies: &[Remedy]) -> Vec<String> {
+pub fn summarise_fixes(remedies: &[Remedy]) -> Vec<String> {
     let mut preventive = Vec::new();
     let mut sentences = Vec::new();
     for remedy in remedies.iter().filter(|remedy| remedy.is_apt) {
         let change = &remedy.change;
-        let (remaining, total) = remedy.left;
+        let (remaining, total) = remedy.failures;
         match remedy.outcome {
             Outcome::Same | Outcome::Worse => {}
             Outcome::Prevented if remaining == 0 => preventive.push(change),

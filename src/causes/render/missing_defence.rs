@@ -43,7 +43,7 @@ pub(super) fn sentence(session: &Session, condition: &Condition) -> Option<Strin
 
 /// Returns whether `switch` is off now, and is not toggled at any time after `since`.
 fn is_off_since(session: &Session, switch: &'static str, since: Instant) -> bool {
-    if !session.scene().switches.contains(&(switch, false)) {
+    if !session.snapshot().switches.contains(&(switch, false)) {
         return false;
     }
     let toggles = as_written(session).switches;

@@ -186,9 +186,9 @@ impl Chain {
         // Describe only one mechanism. Prefer the one that the finding itself is about, then one
         // whose effect a rerun confirmed.
         let best = self.containment.iter().max_by_key(|containment| {
-            (containment.by == self.finding.property, containment.confirmed)
+            (containment.mechanism == self.finding.property, containment.confirmed)
         });
-        let Containment { by: mechanism, text, confirmed, .. } = best?;
+        let Containment { mechanism, text, confirmed, .. } = best?;
         let name = mechanisms::title(mechanism);
         Some(match confirmed {
             Some(true) => {
@@ -203,7 +203,7 @@ impl Chain {
     pub(crate) fn limiting_mechanisms(&self) -> BTreeSet<&'static str> {
         let is_serious = Harm::of(&self.finding).is_some_and(|harm| harm != Harm::Slow);
         let mut names = BTreeSet::new();
-        for Containment { by: mechanism, confirmed, .. } in &self.containment {
+        for Containment { mechanism, confirmed, .. } in &self.containment {
             let is_effective = *confirmed == Some(true) || is_always_on(mechanism);
             let is_obvious = is_serious && BASIC_MECHANISMS.contains(mechanism);
             if is_effective && !is_obvious {

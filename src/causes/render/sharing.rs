@@ -51,7 +51,7 @@ impl Sharing {
             _ => "fail",
         };
         if self.harms_independent_requests() {
-            let names = self.faulty.iter().map(|service| &self.graph.parts[*service].name);
+            let names = self.faulty.iter().map(|service| &self.graph.services[*service].name);
             let faulty = english::list(names, "or");
             return Some(format!(
                 "even requests that do not need {faulty} {verb}, because they share {resource}"
@@ -65,7 +65,7 @@ impl Sharing {
 
     /// Names the shared resource that `fact` is about, if it is about one.
     fn resource(&self, fact: &Fact) -> Option<String> {
-        let service_name = |node: Option<Address>| Some(&self.graph.of(node?)?.name);
+        let service_name = |node: Option<Address>| Some(&self.graph.service_of(node?)?.name);
         let service = service_name(fact.node)?;
         Some(match fact.kind {
             K::WorkersBlocked { .. }
@@ -131,7 +131,7 @@ impl Sharing {
 
         // The time that the service spends on `count` requests of one source and kind.
         let work = |source, kind, count: u64| {
-            let Span(micros_per_call) = graph.parts[service].takes(kind);
+            let Span(micros_per_call) = graph.services[service].mean_service_time_of(kind);
             graph.mean_calls_to(source, kind, service) * micros_per_call as f64 * count as f64
         };
         let total_work: f64 =
@@ -150,7 +150,7 @@ impl Sharing {
         // Named kinds are numbered from 1. Kind 0 has no name, so name its source instead.
         Some(match kind.0.checked_sub(1) {
             Some(index) => format!("the {} requests", graph.kinds[usize::from(index)]),
-            None => format!("the requests from {}", graph.parts[source].name),
+            None => format!("the requests from {}", graph.services[source].name),
         })
     }
 }

@@ -22,7 +22,7 @@ impl Claim<'_> {
             })
         };
         let cuts = |it: &P| match it {
-            P::Link { fate, .. } => fate.loss == Rate::ALWAYS,
+            P::Link { impairment: fate, .. } => fate.loss == Rate::ALWAYS,
             P::Omit { rate, .. } => *rate == Rate::ALWAYS,
             it => matches!(it, P::Lie { lie: Lie::Withhold { .. }, .. }),
         };
@@ -30,10 +30,10 @@ impl Claim<'_> {
             Impairment::Down => self.trace.life(node, at) == ProcessState::Down,
             Impairment::Paused => self.trace.life(node, at) == ProcessState::Paused,
             Impairment::DiskBlocked => {
-                has(&|it| matches!(it, P::Write { trouble: DiskFault::Hangs, .. }))
+                has(&|it| matches!(it, P::Write { fault: DiskFault::Hangs, .. }))
             }
             Impairment::SlowDisk => {
-                has(&|it| matches!(it, P::Write { trouble: DiskFault::Slow(_), .. }))
+                has(&|it| matches!(it, P::Write { fault: DiskFault::Slow(_), .. }))
             }
             Impairment::Partitioned | Impairment::CannotSend | Impairment::CannotReceive => {
                 has(&cuts)
@@ -44,11 +44,11 @@ impl Claim<'_> {
             Impairment::Byzantine => has(&|it| matches!(it, P::Lie { .. })),
             Impairment::Slow => has(&|it| matches!(it, P::Service { .. })),
             Impairment::LosesMessages => has(&|it| match it {
-                P::Link { fate, .. } => fate.loss > Rate::NEVER,
+                P::Link { impairment: fate, .. } => fate.loss > Rate::NEVER,
                 it => matches!(it, P::Omit { .. }),
             }),
             Impairment::SlowLinks => {
-                has(&|it| matches!(it, P::Link { fate, .. } if fate.delay.is_some()))
+                has(&|it| matches!(it, P::Link { impairment: fate, .. } if fate.delay.is_some()))
             }
             Impairment::Gray => has(&|it| match it {
                 P::Gray { rate, .. } | P::Reject { rate, .. } => *rate > Rate::NEVER,
@@ -133,8 +133,8 @@ impl Claim<'_> {
         needed: usize,
     ) -> bool {
         let is_link = |it: &P| {
-            matches!(it, P::Link { from, to, fate } if (from.members(), to.members()) == ends
-                && if is_lossy { fate.loss > Rate::NEVER } else { fate.delay.is_some() })
+            matches!(it, P::Link { from, to, impairment } if (from.members(), to.members()) == ends
+                && if is_lossy { impairment.loss > Rate::NEVER } else { impairment.delay.is_some() })
         };
         // A group that leaves out either end does not use the link.
         let avoids = |end: &[Address]| {
@@ -165,7 +165,7 @@ impl Claim<'_> {
             self.ends().iter().all(|at| all.iter().any(|it| is(it, at)))
         };
         faulty.len() > tolerated
-            && tolerated == usize::from(self.trace.scenario.bound().liars)
+            && tolerated == usize::from(self.trace.scenario.bound().byzantine)
             && faulty.iter().all(is_faulty)
     }
 
@@ -200,21 +200,25 @@ impl Claim<'_> {
     }
 
     pub fn crashes(&self) -> bool {
-        self.is_at(self.node) && self.record.what == EventKind::Life(ProcessState::Down)
+        self.is_at(self.node) && self.record.what == EventKind::StateChanged(ProcessState::Down)
     }
 
     /// Returns whether another node becomes leader before the next fault ends or the node stops.
     fn is_replaced_while_impaired(&self) -> bool {
         let later = self.trace.records[self.record.id.0 as usize..].iter();
-        later.take_while(|it| !matches!(it.what, EventKind::Healed(_) | EventKind::Life(_))).any(|it| {
-            matches!(it.what, EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone())
+        later.take_while(|it| !matches!(it.what, EventKind::Healed(_) | EventKind::StateChanged(_))).any(|it| {
+            matches!(it.what, EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_leader_or_primary())
                 && it.who != Some(self.node)
         })
     }
 
     pub fn is_heard_and_kept(&self, is_temporary: bool) -> bool {
         let led = |node| {
-            self.trace.roles(node, self.record.id).filter(|it| it.0.is_alone()).map(|it| it.1).max()
+            self.trace
+                .roles(node, self.record.id)
+                .filter(|it| it.0.is_leader_or_primary())
+                .map(|it| it.1)
+                .max()
         };
         let is_suspected = || {
             self.trace

@@ -11,8 +11,9 @@ use crate::sim::{DecisionKind, ProcessState, Record};
 impl Claim<'_> {
     pub fn is_late_write(&self, epoch: u64, is_after_pause: bool) -> bool {
         let sent = self.trace.cause(self.record).expect("it was sent");
-        let was_paused =
-            |it: &Record| it.who == sent.who && it.what == EventKind::Life(ProcessState::Paused);
+        let was_paused = |it: &Record| {
+            it.who == sent.who && it.what == EventKind::StateChanged(ProcessState::Paused)
+        };
         let is_newer = |it: &ProtocolEvent| matches!(it, ProtocolEvent::Stored { epoch: later } if *later > epoch);
         sent.who == Some(self.node)
             && self.trace.all_notes(self.record.id).any(|it| is_newer(it.1))
@@ -30,7 +31,7 @@ impl Claim<'_> {
     pub fn crashes_on_full_disk(&self) -> bool {
         self.note_by(self.node).is_some()
             && self.trace.primitives(self.record.id).any(|it| {
-                matches!(it, FaultPrimitive::Write { node, trouble: DiskFault::Full }
+                matches!(it, FaultPrimitive::Write { node, fault: DiskFault::Full }
                     if node.members().contains(&self.node))
             })
     }
@@ -45,8 +46,8 @@ impl Claim<'_> {
     }
 
     pub fn clock_jumps(&self, step: i64) -> bool {
-        let EventKind::Pulled { lever, .. } = &self.record.what else { return false };
-        matches!(&**lever, FaultPrimitive::Clock { node, step_us, .. }
+        let EventKind::PrimitiveApplied { primitive, .. } = &self.record.what else { return false };
+        matches!(&**primitive, FaultPrimitive::Clock { node, step_us, .. }
             if node.members().contains(&self.node) && *step_us == step)
     }
 
@@ -62,13 +63,13 @@ impl Claim<'_> {
     pub fn overruns_lease(&self) -> bool {
         let past = self.trace.until(self.record.id);
         let has_clock_fault = past.iter().any(|record| {
-            let EventKind::Pulled { lever, .. } = &record.what else { return false };
-            matches!(&**lever, FaultPrimitive::Clock { node, .. }
+            let EventKind::PrimitiveApplied { primitive, .. } = &record.what else { return false };
+            matches!(&**primitive, FaultPrimitive::Clock { node, .. }
                 if node.members().contains(&self.node))
         });
         let last_primary = past.iter().rev().find(|record| {
             matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role, .. })
-                if role.is_alone())
+                if role.is_leader_or_primary())
         });
         let reads_under_lease = self.record.decision().is_some_and(|(who, decision)| {
             who == self.node && decision.kind == DecisionKind::ReadsLocally { has_lease: true }
@@ -105,7 +106,7 @@ impl Claim<'_> {
     fn timestamps(&self, write: Request) -> BTreeSet<u64> {
         let value = self.trace.requests[&write].value();
         let stored = self.trace.records.iter().filter_map(|it| match it.what {
-            EventKind::Noted(ProtocolEvent::Holds(held)) if Some(held.value) == value => {
+            EventKind::Noted(ProtocolEvent::ValueStored(held)) if Some(held.value) == value => {
                 Some(held.version.0)
             }
             _ => None,

@@ -16,9 +16,12 @@ fn has_quorum(trace: &Trace, needed: usize, at: EventId) -> bool {
     let has = |group: &NodeSelector, node: Address| group.members().contains(&node);
     let is_cut = |a: Address, b: Address| {
         trace.primitives(at).any(|it| match it {
-            P::Link { from, to, fate } => fate.loss == Rate::ALWAYS && has(from, a) && has(to, b),
-            P::Omit { node, way, rate } => {
-                *rate == Rate::ALWAYS && has(node, if *way == Direction::Send { a } else { b })
+            P::Link { from, to, impairment } => {
+                impairment.loss == Rate::ALWAYS && has(from, a) && has(to, b)
+            }
+            P::Omit { node, direction, rate } => {
+                *rate == Rate::ALWAYS
+                    && has(node, if *direction == Direction::Send { a } else { b })
             }
             P::Lie { node, lie: Lie::Withhold { from } } => has(node, a) && has(from, b),
             _ => false,
@@ -27,7 +30,7 @@ fn has_quorum(trace: &Trace, needed: usize, at: EventId) -> bool {
     let hangs = |who| {
         trace
             .primitives(at)
-            .any(|it| matches!(it, P::Write { node, trouble: DiskFault::Hangs } if has(node, who)))
+            .any(|it| matches!(it, P::Write { node, fault: DiskFault::Hangs } if has(node, who)))
     };
     let lock = trace.scenario.characteristics(false).lock_service;
     let works =
@@ -49,7 +52,7 @@ fn is_true(trace: &Trace, condition: &Condition, at: EventId) -> Option<bool> {
 
 /// Lists the times of everything that the words in a line's brackets count.
 fn recount(trace: &Trace, condition: &Condition, words: &str) -> Vec<Instant> {
-    let dropped = |it: &Record, is_sought: &dyn Fn(DropReason) -> bool| matches!(it.what, EventKind::Withheld { why, .. } if is_sought(why));
+    let dropped = |it: &Record, is_sought: &dyn Fn(DropReason) -> bool| matches!(it.what, EventKind::Dropped { why, .. } if is_sought(why));
     if words.contains("such write") {
         let reads = trace.requests.values().filter(|it| matches!(it.op, Op::Read { .. }));
         let read: BTreeSet<_> = reads.filter_map(super::RawRequest::value).collect();
@@ -61,7 +64,7 @@ fn recount(trace: &Trace, condition: &Condition, words: &str) -> Vec<Instant> {
     }
     let besides_probes = words.strip_prefix("monitoring aside, ");
     let is_left_out = |record: &Record| {
-        let EventKind::Withheld { from, .. } = record.what else { return false };
+        let EventKind::Dropped { from, .. } = record.what else { return false };
         let is_monitor = |end: &Address| matches!(end, Address::Monitor(_));
         let is_probe = record.who == Some(from) || record.who.iter().chain([&from]).any(is_monitor);
         besides_probes.is_some() && is_probe

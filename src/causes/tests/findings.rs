@@ -99,7 +99,7 @@ impl Said<'_> {
         let mut arrivals =
             self.trace.until(self.at).iter().filter(|it| match (&it.what, self.requests.first()) {
                 (EventKind::Delivered { from, detail }, Some(write)) => {
-                    detail.asks() == Some(write.op) && *from == write.id.0
+                    detail.requested_op() == Some(write.op) && *from == write.id.0
                 }
                 (EventKind::Delivered { from, .. }, None) => *from == self.nodes[1],
                 _ => false,
@@ -174,13 +174,16 @@ impl Said<'_> {
     }
 
     fn buries_live_node(&self) -> bool {
-        self.has_note(0, |note| *note == E::Buries(self.nodes[1])) && self.is_alive_as_said()
+        self.has_note(0, |note| *note == E::DeclaredDead(self.nodes[1])) && self.is_alive_as_said()
     }
 
     fn crash_is_unknown_to_some(&self) -> bool {
         self.is_down(0)
             && self.trace.nodes().any(|node| {
-                !self.trace.notes(node, self.at).any(|note| *note.1 == E::Buries(self.nodes[0]))
+                !self
+                    .trace
+                    .notes(node, self.at)
+                    .any(|note| *note.1 == E::DeclaredDead(self.nodes[0]))
                     && node != self.nodes[0]
             })
     }
@@ -206,7 +209,7 @@ impl Said<'_> {
     }
 
     fn reports_overload(&self) -> bool {
-        self.has_note(0, |note| matches!(note, E::Overloaded { .. } | E::Taken { .. }))
+        self.has_note(0, |note| matches!(note, E::Overloaded { .. } | E::PoolExhausted { .. }))
     }
 
     fn accuses(&self) -> bool {
@@ -222,7 +225,7 @@ impl Said<'_> {
     }
 
     fn is_locked_out(&self) -> bool {
-        let ends = [E::Impaired { by: LOCKED_OUT }, E::Mended { by: LOCKED_OUT }];
+        let ends = [E::Impaired { by: LOCKED_OUT }, E::Recovered { by: LOCKED_OUT }];
         let latest = self.trace.notes(self.nodes[0], self.at).rfind(|it| ends.contains(it.1));
         latest.is_some_and(|it| {
             *it.1 == ends[0] && !self.trace.has_crashed(self.nodes[0], it.0.id, self.at)
@@ -272,7 +275,7 @@ impl Said<'_> {
             && self
                 .trace
                 .roles(self.nodes[1], self.at)
-                .any(|role| role.0.is_alone() && role.1 > self.epoch(self.nodes[0]))
+                .any(|role| role.0.is_leader_or_primary() && role.1 > self.epoch(self.nodes[0]))
     }
 
     fn stores_both_epochs(&self) -> bool {
@@ -311,7 +314,7 @@ impl Said<'_> {
         if self.text.contains("higher timestamp") {
             let version = |request: &RawRequest| {
                 self.trace.all_notes(self.at).find_map(|(_, note)| match note {
-                    E::Holds(it) if Some(it.value) == request.value() => Some(it.version),
+                    E::ValueStored(it) if Some(it.value) == request.value() => Some(it.version),
                     _ => None,
                 })
             };
@@ -378,7 +381,7 @@ impl Said<'_> {
     fn is_judged(&self, is_healthy: bool) -> bool {
         let Subject::Pair(of, by) = self.finding.subject else { return false };
         let latest = self.trace.until(self.at).iter().rev().find_map(|it| match it.what {
-            EventKind::Client(ClientReport::Judged { node, healthy, .. })
+            EventKind::Client(ClientReport::HealthChanged { node, healthy, .. })
                 if (node, it.who) == (of, Some(by)) =>
             {
                 Some(healthy)
@@ -396,7 +399,7 @@ impl Said<'_> {
     }
 
     fn leads(&self, node: Address) -> bool {
-        self.trace.role(node, self.at).is_some_and(|(role, _)| role.is_alone())
+        self.trace.role(node, self.at).is_some_and(|(role, _)| role.is_leader_or_primary())
     }
 
     fn epoch(&self, node: Address) -> u64 {
@@ -493,7 +496,7 @@ impl Said<'_> {
 
     fn holds_unwritten_value(&self) -> bool {
         let written = match self.trace.get(self.at).what {
-            EventKind::Noted(E::Holds(it)) => Op::Write { key: it.key, value: it.value },
+            EventKind::Noted(E::ValueStored(it)) => Op::Write { key: it.key, value: it.value },
             EventKind::Client(ClientReport::Returned {
                 op,
                 outcome: Outcome::Read(Some(value)),
@@ -507,7 +510,7 @@ impl Said<'_> {
     /// Lists the values that a node has held for the finding's key.
     fn versions(&self, node: Address) -> Vec<u64> {
         let held = self.trace.notes(node, self.at).filter_map(|(_, note)| match note {
-            E::Holds(it) if self.finding.subject == Subject::Key(it.key) => Some(it.value),
+            E::ValueStored(it) if self.finding.subject == Subject::Key(it.key) => Some(it.value),
             _ => None,
         });
         held.collect()
@@ -515,7 +518,7 @@ impl Said<'_> {
 
     fn held(&self, node: Address, key: u64) -> Option<u64> {
         let latest = self.trace.notes(node, self.at).rev().find_map(|(_, note)| match note {
-            E::Holds(it) if it.key == key => Some(Some(it.value)),
+            E::ValueStored(it) if it.key == key => Some(Some(it.value)),
             E::Found(all) => Some(all.iter().find(|it| it.key == key).map(|it| it.value)),
             _ => None,
         });
@@ -529,7 +532,7 @@ impl Said<'_> {
         }
         let since = time_after(self.text, "since ").expect("a time") + Span::millis(1);
         !self.trace.all_notes(self.at).any(|(record, note)| match note {
-            E::Holds(it) if record.at > since && record.who != Some(it.version.1) => {
+            E::ValueStored(it) if record.at > since && record.who != Some(it.version.1) => {
                 let named = if self.text.contains("has received") {
                     record.who
                 } else {

@@ -26,7 +26,7 @@ fn count_timed_out(trace: &Trace, harmed: &[RawRequest]) -> usize {
 
 fn count_crashes(trace: &Trace, node: Address) -> usize {
     let own = trace.records.iter().filter(|record| record.who == Some(node));
-    own.filter(|record| record.what == EventKind::Life(ProcessState::Down)).count()
+    own.filter(|record| record.what == EventKind::StateChanged(ProcessState::Down)).count()
 }
 
 impl Verdicts {

@@ -42,17 +42,17 @@ impl Claim<'_> {
 
     fn cites(&self, is_cause: impl Fn(&P) -> bool) -> bool {
         let mut causes = self.record.because.iter().map(|cause| &self.trace.get(cause.id()).what);
-        causes.any(|cause| matches!(cause, EventKind::Pulled { lever, .. } if is_cause(lever)))
+        causes.any(|cause| matches!(cause, EventKind::PrimitiveApplied { primitive, .. } if is_cause(primitive)))
     }
 
     pub fn is_dropped(&self, reason: DropReason) -> bool {
-        matches!(self.record.what, EventKind::Withheld { from, detail, why }
+        matches!(self.record.what, EventKind::Dropped { from, detail, why }
             if (from, detail.kind.name, why) == (self.node, self.label, reason))
             && self.is_at(self.peer)
     }
 
     pub fn is_lost_for(&self, request: Request, reason: DropReason) -> bool {
-        let EventKind::Withheld { detail, .. } = self.record.what else { return false };
+        let EventKind::Dropped { detail, .. } = self.record.what else { return false };
         let value = self.trace.requests[&request].value();
         let names = |field: &u64| Some(*field) == value || CallId::of_key(*field) == Some(request);
         // The causes of a drop are the send, the arrival that it reacts to, and the send of that.
@@ -92,7 +92,7 @@ impl Claim<'_> {
     pub fn is_falsified(&self, lie: Option<LieKind>) -> bool {
         sent(self.record, self.node, self.peer).is_some()
             && self.cites(|it| match it {
-                P::Lie { lie: Lie::Tell { says, .. }, .. } => lie == Some(*says),
+                P::Lie { lie: Lie::Forge { kind, .. }, .. } => lie == Some(*kind),
                 it => lie.is_none() && matches!(it, P::Content { .. }),
             })
     }
@@ -111,8 +111,8 @@ impl Claim<'_> {
 
     pub fn bit_flips(&self, site: CorruptionSite) -> bool {
         self.is_at(self.node)
-            && (self.record.what == EventKind::Corrupted { spot: site }
-                || self.cites(|it| matches!(it, P::Corrupt { spot, .. } if *spot == site)))
+            && (self.record.what == EventKind::Corrupted { site }
+                || self.cites(|it| matches!(it, P::Corrupt { site: spot, .. } if *spot == site)))
     }
 
     pub fn attempt_has(&self, (fate, nodes): &(AttemptOutcome, BTreeSet<Address>)) -> bool {
@@ -140,7 +140,7 @@ impl Claim<'_> {
         });
         let is_lost = |reason| {
             let mut effects = self.trace.effects(self.record.id);
-            effects.any(|it| matches!(it.what, EventKind::Withheld { why, .. } if why == reason))
+            effects.any(|it| matches!(it.what, EventKind::Dropped { why, .. } if why == reason))
         };
         nodes.contains(&to)
             && match *fate {
@@ -263,7 +263,7 @@ impl Claim<'_> {
                 _ if bottleneck == Bottleneck::Consumers => {}
                 EventKind::Sent { to, detail } if *to == self.node && counts(detail) => sent += 1,
                 _ if record.who != Some(self.node) => {}
-                EventKind::Withheld { detail, .. } if counts(detail) => lost += 1,
+                EventKind::Dropped { detail, .. } if counts(detail) => lost += 1,
                 EventKind::Delivered { detail, .. } if !is_graph && counts(detail) => done += 1,
                 EventKind::Sent { detail, .. } if is_graph => {
                     let is_at_once = self.trace.cause(record).is_some_and(

@@ -152,7 +152,7 @@ fn an_omitted_record_and_a_wrong_end_time_are_caught() {
         verdicts.refuted.into_keys().collect::<Vec<_>>()
     };
     assert_eq!(refuted(None, |it| it), [""; 0]);
-    let lost = trace.records.iter().find(|it| matches!(it.what, EventKind::Withheld { .. }));
+    let lost = trace.records.iter().find(|it| matches!(it.what, EventKind::Dropped { .. }));
     assert_eq!(refuted(lost.map(|it| it.id), |it| it), ["a count is that of the whole run"]);
     let early =
         |it| if let Ending::Until(at) = it { Ending::Until(Instant(at.0 - 20_000)) } else { it };

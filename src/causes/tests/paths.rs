@@ -267,7 +267,7 @@ fn the_mark_of_a_lost_order_points_at_that_order() {
         let (session, analysis) = SILENT_COMMANDER.explain(seed);
         let (trace, finding) = (Trace::of(&session), analysis.chain().finding);
         let order_of = |id| match &trace.get(id).what {
-            EventKind::Withheld { detail, .. } => Some(detail.values[0]),
+            EventKind::Dropped { detail, .. } => Some(detail.values[0]),
             EventKind::Noted(ProtocolEvent::Decided { slot, .. }) => Some(*slot),
             _ => None,
         };

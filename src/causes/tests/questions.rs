@@ -182,7 +182,7 @@ fn repeated_writes_are_counted_in_every_protocol_that_can_have_them() {
                 EventKind::Noted(ProtocolEvent::Decided { slot, entry }) if entry.value > 0 => {
                     (entry.value, slot)
                 }
-                EventKind::Noted(ProtocolEvent::Holds(held)) => (held.value, held.version.0),
+                EventKind::Noted(ProtocolEvent::ValueStored(held)) => (held.value, held.version.0),
                 EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, commit: true }) => {
                     (transaction.key(), transaction.attempt.into())
                 }
@@ -190,7 +190,7 @@ fn repeated_writes_are_counted_in_every_protocol_that_can_have_them() {
                 EventKind::Noted(ProtocolEvent::Stored { .. }) => {
                     match session.record(record.because[0].id()).map(|it| &it.what) {
                         Some(EventKind::Delivered { detail, .. })
-                            if let Some(Op::Write { value, .. }) = detail.asks() =>
+                            if let Some(Op::Write { value, .. }) = detail.requested_op() =>
                         {
                             (value, record.at.0)
                         }

@@ -118,9 +118,11 @@ impl Trace {
             self.effects.entry(cause.id()).or_default().push(id);
         }
         match (&record.what, record.who) {
-            (EventKind::Pulled { fault, .. }, _) => return self.applied.push((id, *fault)),
+            (EventKind::PrimitiveApplied { fault, .. }, _) => {
+                return self.applied.push((id, *fault));
+            }
             (EventKind::Healed(fault), _) => return self.healed.extend([(*fault, id)]),
-            (EventKind::Life(state), Some(who)) => {
+            (EventKind::StateChanged(state), Some(who)) => {
                 self.lives.entry(who).or_default().push((id, *state));
                 let lost = (*state == ProcessState::Down).then_some((id, None));
                 self.roles.entry(who).or_default().extend(lost);
@@ -139,7 +141,7 @@ impl Trace {
             (
                 EventKind::Client(
                     report @ (ClientReport::Returned { call, .. }
-                    | ClientReport::GaveUp { call, .. }),
+                    | ClientReport::Abandoned { call, .. }),
                 ),
                 _,
             ) => {
@@ -213,10 +215,11 @@ impl Trace {
 
     pub fn is_overloaded(&self, node: Address, at: EventId) -> bool {
         let mut notes = self.notes(node, at);
-        let latest = notes
-            .rfind(|it| matches!(it.1, ProtocolEvent::Overloaded { .. } | ProtocolEvent::Relieved));
+        let latest = notes.rfind(|it| {
+            matches!(it.1, ProtocolEvent::Overloaded { .. } | ProtocolEvent::OverloadCleared)
+        });
         latest.is_some_and(|it| {
-            *it.1 != ProtocolEvent::Relieved && !self.has_crashed(node, it.0.id, at)
+            *it.1 != ProtocolEvent::OverloadCleared && !self.has_crashed(node, it.0.id, at)
         })
     }
 
@@ -238,7 +241,9 @@ impl Trace {
     /// Iterates over all primitives that were ever applied.
     pub fn applied(&self) -> impl Iterator<Item = (&Record, FaultId, &FaultPrimitive)> {
         self.applied.iter().filter_map(|(id, fault)| match &self.get(*id).what {
-            EventKind::Pulled { lever, .. } => Some((self.get(*id), *fault, &**lever)),
+            EventKind::PrimitiveApplied { primitive, .. } => {
+                Some((self.get(*id), *fault, &**primitive))
+            }
             _ => None,
         })
     }

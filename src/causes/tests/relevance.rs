@@ -247,7 +247,7 @@ fn a_wrong_read_after_a_failover_is_traced_to_the_node_that_took_over() {
         let brief = analysis.brief(&session);
         let successor = session.newest_records().find(|record| {
             matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role, .. })
-                if role.leads())
+                if role.is_leading())
         });
         let steps = told(&analysis, &brief);
         let election = steps.iter().find(|step| matches!(step.1.kind, K::Elected { .. }));

@@ -83,7 +83,7 @@ impl Claim<'_> {
     pub fn has_more_requests_than_workers(&self) -> bool {
         let graph = self.trace.scenario.service_graph().expect("a service graph");
         let inbound = self.unanswered_calls().iter().filter(|it| it.1 == self.node).count();
-        graph.of(self.node).is_some_and(|service| inbound > service.spec.workers as usize)
+        graph.service_of(self.node).is_some_and(|service| inbound > service.spec.workers as usize)
             && self.trace.life(self.node, self.record.id) == ProcessState::Up
     }
 
@@ -151,7 +151,7 @@ impl Claim<'_> {
         let judgements = self.trace.until(at).iter().filter_map(|it| match it.what {
             EventKind::Noted(ProtocolEvent::Suspects(node)) => Some((node, it.who, false)),
             EventKind::Noted(ProtocolEvent::Trusts(node)) => Some((node, it.who, true)),
-            EventKind::Client(ClientReport::Judged { node, healthy, .. })
+            EventKind::Client(ClientReport::HealthChanged { node, healthy, .. })
                 if matches!(it.who, Some(Address::Client(_))) =>
             {
                 Some((node, it.who, healthy))
@@ -181,7 +181,7 @@ impl Claim<'_> {
     pub fn is_reported_by_monitor(&self) -> bool {
         let mut earlier = self.trace.until(self.record.id).iter().rev();
         let latest = earlier.find_map(|record| match record.what {
-            EventKind::Client(ClientReport::Judged { node, healthy, .. })
+            EventKind::Client(ClientReport::HealthChanged { node, healthy, .. })
                 if node == self.node && record.who == Some(self.peer) =>
             {
                 Some(healthy)
@@ -198,11 +198,11 @@ impl Claim<'_> {
         let need = caller.need(index);
         let mut notes = self.trace.notes(self.node, self.record.id).map(|(_, note)| note);
         let load = notes.rfind(|note| {
-            use ProtocolEvent::{Overloaded, Relieved, Taken};
-            matches!(note, Taken { .. } | Overloaded { .. } | Relieved)
+            use ProtocolEvent::{OverloadCleared, Overloaded, PoolExhausted};
+            matches!(note, PoolExhausted { .. } | Overloaded { .. } | OverloadCleared)
         });
         need.pool == connections
-            && load.is_some_and(|note| *note != ProtocolEvent::Relieved)
+            && load.is_some_and(|note| *note != ProtocolEvent::OverloadCleared)
             && (need.hold_connection || self.count_calls_to_peer() >= connections as usize)
     }
 

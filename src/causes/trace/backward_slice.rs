@@ -159,7 +159,7 @@ impl Slice {
 
     /// Returns whether trace record `id` is in the backward slice, that is, whether it causally
     /// precedes the finding.
-    pub fn holds(&self, id: EventId) -> bool {
+    pub fn contains(&self, id: EventId) -> bool {
         self.reached.contains_key(&id)
     }
 

@@ -35,7 +35,7 @@ impl Edge {
     }
 }
 
-pub(super) type Edges = SmallVec<[Edge; 8]>;
+pub(super) type Edges = SmallVec<Edge, 8>;
 
 /// The records of a trace, with their index.
 #[derive(Clone, Copy)]
@@ -51,7 +51,7 @@ impl<'a> CausalGraph<'a> {
 
     /// Returns whether a delay or an interruption is long enough to be blamed on a fault.
     pub fn exceeds_normal_latency(self, duration: Span) -> bool {
-        duration > self.index.noise
+        duration > self.index.normal_latency_max
     }
 
     /// Returns the edges that the search follows from `record`.
@@ -60,7 +60,7 @@ impl<'a> CausalGraph<'a> {
         match &record.what {
             EventKind::Fired { timer } => self.add_timer_causes(record, timer, &mut edges),
             EventKind::Delivered { .. } => self.add_delivery_causes(record, &mut edges),
-            EventKind::Withheld { why: reason, .. } => {
+            EventKind::Dropped { why: reason, .. } => {
                 self.add_drop_causes(record, *reason, &mut edges);
             }
             EventKind::Saved { .. } => match self.event_before_disk_write(record) {
@@ -179,8 +179,9 @@ impl<'a> CausalGraph<'a> {
         let table = self.index.process_state_changes();
         let mut changes = Index::recent(table, node, self.memory, (cause.at, record.id));
         changes.find(|id| {
-            self.record(*id)
-                .is_some_and(|change| matches!(change.what, EventKind::Life(ProcessState::Paused)))
+            self.record(*id).is_some_and(|change| {
+                matches!(change.what, EventKind::StateChanged(ProcessState::Paused))
+            })
         })
     }
 
@@ -238,7 +239,7 @@ impl<'a> CausalGraph<'a> {
     fn is_impairment_after_loss(self, cause: &Record, expiry: &Record) -> bool {
         reports_impairment(cause)
             && recorded_causes(expiry).skip(1).filter_map(|id| self.record(id)).any(|other| {
-                matches!(other.what, EventKind::Withheld { .. })
+                matches!(other.what, EventKind::Dropped { .. })
                     && other.who == cause.who
                     && other.id < cause.id
             })
@@ -252,7 +253,7 @@ impl<'a> CausalGraph<'a> {
         if let Some(FaultPrimitive::Surge { .. }) = applied_primitive(cause) {
             return Some(Edge::direct(cause.id));
         }
-        let is_brief_pause = matches!(cause.what, EventKind::Life(_))
+        let is_brief_pause = matches!(cause.what, EventKind::StateChanged(_))
             && !self.exceeds_normal_latency(expiry.at.since(cause.at));
         (!is_brief_pause).then_some(Edge::indirect(cause.id))
     }
@@ -261,8 +262,8 @@ impl<'a> CausalGraph<'a> {
     /// the timer ran. Returns `None` if the cause is irrelevant.
     fn missing_message_edge(self, cause: &Record, expiry: &Record, wait: Span) -> Option<Edge> {
         let is_indirect = match cause.what {
-            EventKind::Withheld { .. } => false,
-            EventKind::Life(process_state) => {
+            EventKind::Dropped { .. } => false,
+            EventKind::StateChanged(process_state) => {
                 let downtime = expiry.at.since(cause.at).min(wait);
                 if process_state == ProcessState::Paused && !self.exceeds_normal_latency(downtime) {
                     return None;
@@ -278,7 +279,7 @@ impl<'a> CausalGraph<'a> {
 
     /// Returns record `id` if it is a crash, pause, restart or resumption.
     fn process_state_change(self, id: EventId) -> Option<&'a Record> {
-        self.record(id).filter(|record| matches!(record.what, EventKind::Life(_)))
+        self.record(id).filter(|record| matches!(record.what, EventKind::StateChanged(_)))
     }
 }
 
@@ -291,7 +292,8 @@ const fn reports_impairment(record: &Record) -> bool {
 }
 
 fn is_state_change_of_other_node(record: &Record, node: Address) -> bool {
-    matches!(record.what, EventKind::Life(_)) && record.who.is_some_and(|other| other != node)
+    matches!(record.what, EventKind::StateChanged(_))
+        && record.who.is_some_and(|other| other != node)
 }
 
 const fn is_slowdown(primitive: &FaultPrimitive) -> bool {
@@ -299,6 +301,6 @@ const fn is_slowdown(primitive: &FaultPrimitive) -> bool {
         primitive,
         FaultPrimitive::Service { .. }
             | FaultPrimitive::Link { .. }
-            | FaultPrimitive::Write { trouble: DiskFault::Slow(_), .. }
+            | FaultPrimitive::Write { fault: DiskFault::Slow(_), .. }
     )
 }

@@ -1,13 +1,11 @@
 //! Access to a run's trace, with indexes by record ID, request, node and fault.
 //!
 //! A fault acts through *primitives*, such as "drop the messages on this link". The trace records
-//! each one that is applied as `EventKind::Pulled`.
+//! each one that is applied as `EventKind::PrimitiveApplied`.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::causes::conditions::changes_membership;
-#[doc(hidden)]
-pub use crate::compat::types::causes_trace_index::*;
 use crate::lab::Session;
 use crate::lab::scenario::{LatencySpec, NetworkSpec};
 use crate::oracles::Finding;
@@ -24,10 +22,10 @@ pub trait Memory {
     /// Returns the half-open range of stored record IDs.
     fn reach(&self) -> (EventId, EventId);
     /// Lists the records of applied fault primitives, in order.
-    fn pulled(&self) -> Vec<&Record> {
+    fn applied_primitives(&self) -> Vec<&Record> {
         let (first, next) = self.reach();
         let stored = (first.0..next.0).map_while(|id| self.record(EventId(id)));
-        stored.filter(|record| matches!(record.what, EventKind::Pulled { .. })).collect()
+        stored.filter(|record| matches!(record.what, EventKind::PrimitiveApplied { .. })).collect()
     }
 }
 
@@ -55,7 +53,7 @@ const REGENERATED_MAX: usize = 460_000;
 impl RegeneratedTrace {
     /// Appends a record, dropping the oldest one if the store is full.
     pub fn push(&mut self, record: &Record) {
-        if matches!(record.what, EventKind::Pulled { .. }) {
+        if matches!(record.what, EventKind::PrimitiveApplied { .. }) {
             self.applied.push(record.clone());
         }
         if self.records.len() >= REGENERATED_MAX {
@@ -76,7 +74,7 @@ impl Memory for RegeneratedTrace {
         (EventId(first), EventId(first + self.records.len() as u32))
     }
 
-    fn pulled(&self) -> Vec<&Record> {
+    fn applied_primitives(&self) -> Vec<&Record> {
         self.applied.iter().collect()
     }
 }
@@ -102,31 +100,31 @@ pub(crate) type RecordsByNode = BTreeMap<Address, Vec<EventId>>;
 #[derive(Clone, Debug, Default)]
 pub struct Index {
     /// The longest normal message latency. Only longer delays are attributed to a fault.
-    pub noise: Span,
+    pub normal_latency_max: Span,
     /// Maps each trace record that injects, applies or heals a fault to that fault's ID.
-    pub levers: BTreeMap<EventId, FaultId>,
+    pub fault_records: BTreeMap<EventId, FaultId>,
     /// The IDs of the trace records that a client reported for each request, oldest first. Keyed by
     /// (client, serial number).
-    pub calls: BTreeMap<(Address, u32), Vec<EventId>>,
+    pub request_records: BTreeMap<(Address, u32), Vec<EventId>>,
     /// Each node's role changes and suspicions, in order.
     pub states: BTreeMap<Address, Vec<EventId>>,
     /// Each node's restarts, in order.
     pub boots: BTreeMap<Address, Vec<EventId>>,
     /// Each node's changes of process state (up, paused, down), in order.
-    pub lives: BTreeMap<Address, Vec<EventId>>,
+    pub state_changes: BTreeMap<Address, Vec<EventId>>,
     /// Deliveries that a fault delayed, by recipient, in order.
     pub late: BTreeMap<Address, Vec<EventId>>,
     /// Messages dropped by a fault or a stopped node, listed under both sender and recipient, in
     /// order.
-    pub withheld: BTreeMap<Address, Vec<EventId>>,
+    pub dropped: BTreeMap<Address, Vec<EventId>>,
     /// For each fault, the trace record of its first effect that is distinguishable from normal
     /// behaviour.
     pub effects: BTreeMap<FaultId, EventId>,
     /// Maps each stored value whose timestamp came from a skewed clock to the record at which it
     /// was timestamped.
-    pub misdated: BTreeMap<u64, EventId>,
+    pub skewed_timestamps: BTreeMap<u64, EventId>,
     /// Records that may change a node's cluster configuration, in order.
-    pub lists: Vec<EventId>,
+    pub configuration_changes: Vec<EventId>,
     /// Transaction votes and outcomes, in order.
     pub transactions: Vec<EventId>,
     /// The nodes that are currently paused, each with the record of its pause.
@@ -136,7 +134,7 @@ pub struct Index {
 impl Index {
     /// Returns the map from each record that injects, applies or heals a fault to that fault.
     pub(crate) const fn fault_records(&self) -> &BTreeMap<EventId, FaultId> {
-        &self.levers
+        &self.fault_records
     }
 
     pub(crate) const fn role_changes_and_suspicions(&self) -> &RecordsByNode {
@@ -148,16 +146,16 @@ impl Index {
     }
 
     pub(super) const fn process_state_changes(&self) -> &RecordsByNode {
-        &self.lives
+        &self.state_changes
     }
 
     pub(super) const fn dropped_messages(&self) -> &RecordsByNode {
-        &self.withheld
+        &self.dropped
     }
 
     /// Indexes all stored records before `end`.
     pub fn read(memory: &dyn Memory, end: EventId, network: &NetworkSpec) -> Index {
-        let mut index = Index { noise: noise(network), ..Index::default() };
+        let mut index = Index { normal_latency_max: noise(network), ..Index::default() };
         let (first, next) = memory.reach();
         let end = next.min(end);
         for record in (first.0..end.0).map_while(|id| memory.record(EventId(id))) {
@@ -176,26 +174,26 @@ impl Index {
     fn index_record(&mut self, memory: &dyn Memory, record: &Record) {
         let node = record.who;
         match &record.what {
-            EventKind::Pulled { fault, .. }
+            EventKind::PrimitiveApplied { fault, .. }
             | EventKind::Injected(fault)
             | EventKind::Healed(fault) => {
-                self.levers.insert(record.id, *fault);
+                self.fault_records.insert(record.id, *fault);
                 return;
             }
             EventKind::Client(report) => {
                 if let Some(request) = called(report) {
-                    self.calls.entry(request).or_default().push(record.id);
+                    self.request_records.entry(request).or_default().push(record.id);
                 }
             }
             EventKind::Noted(ProtocolEvent::Role { .. } | ProtocolEvent::Suspects(_)) => {
                 push(&mut self.states, node, record.id);
             }
-            EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+            EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
                 // A version is a timestamp and the node that assigned it. Only that node's clock
                 // can have skewed it, so ignore the copies at other replicas.
                 let timestamped_by = stored.version.1;
                 if node == Some(timestamped_by) && cites_clock_fault(memory, record) {
-                    self.misdated.insert(stored.value, record.id);
+                    self.skewed_timestamps.insert(stored.value, record.id);
                 }
             }
             EventKind::Noted(
@@ -203,20 +201,22 @@ impl Index {
             ) => {
                 self.transactions.push(record.id);
             }
-            EventKind::Noted(event) if changes_membership(event) => self.lists.push(record.id),
+            EventKind::Noted(event) if changes_membership(event) => {
+                self.configuration_changes.push(record.id)
+            }
             // The first boot has no cause, and is not a restart.
             EventKind::Booted if !record.because.is_empty() => {
                 push(&mut self.boots, node, record.id);
             }
-            EventKind::Life(process_state) => {
+            EventKind::StateChanged(process_state) => {
                 self.index_process_state(memory, record, *process_state);
             }
             EventKind::Delivered { .. } if cites_interference(record) => {
                 push(&mut self.late, node, record.id);
             }
-            EventKind::Withheld { from, .. } if cites_interference(record) => {
-                push(&mut self.withheld, node, record.id);
-                push(&mut self.withheld, Some(*from), record.id);
+            EventKind::Dropped { from, .. } if cites_interference(record) => {
+                push(&mut self.dropped, node, record.id);
+                push(&mut self.dropped, Some(*from), record.id);
             }
             _ => {}
         }
@@ -229,7 +229,7 @@ impl Index {
         record: &Record,
         process_state: ProcessState,
     ) {
-        push(&mut self.lives, record.who, record.id);
+        push(&mut self.state_changes, record.who, record.id);
         let Some(node) = record.who else { return };
         if let Some(pause) = self.paused.remove(&node) {
             self.note_pause_effect(memory, pause, record.at);
@@ -247,7 +247,7 @@ impl Index {
             // here, because `note_pause_effect` judges a pause once its length is known.
             let is_abnormal = match &record.what {
                 EventKind::Delivered { .. } => self.is_late(memory, record),
-                EventKind::Life(process_state) => *process_state == ProcessState::Down,
+                EventKind::StateChanged(process_state) => *process_state == ProcessState::Down,
                 EventKind::Healed(_) => false,
                 _ => true,
             };
@@ -263,7 +263,7 @@ impl Index {
         let Some(record) = memory.record(pause) else { return };
         let fault = record.because.iter().find_map(|cause| self.fault_of(cause.id()));
         if let Some(fault) = fault
-            && until.since(record.at) > self.noise
+            && until.since(record.at) > self.normal_latency_max
         {
             let first_effect = self.effects.entry(fault).or_insert(pause);
             *first_effect = pause.min(*first_effect);
@@ -272,7 +272,7 @@ impl Index {
 
     /// Returns the fault that record `id` injects, applies or heals, if any.
     pub(super) fn fault_of(&self, id: EventId) -> Option<FaultId> {
-        self.levers.get(&id).copied()
+        self.fault_records.get(&id).copied()
     }
 
     /// If a node is paused or down at time `at`, returns that state and when it began.
@@ -282,10 +282,10 @@ impl Index {
         node: Address,
         at: Instant,
     ) -> Option<(ProcessState, Instant)> {
-        let changes = self.lives.get(&node)?.iter().filter_map(|id| memory.record(*id));
+        let changes = self.state_changes.get(&node)?.iter().filter_map(|id| memory.record(*id));
         let last = changes.take_while(|record| record.at <= at).last()?;
         match last.what {
-            EventKind::Life(process_state) if process_state != ProcessState::Up => {
+            EventKind::StateChanged(process_state) if process_state != ProcessState::Up => {
                 Some((process_state, last.at))
             }
             _ => None,
@@ -295,7 +295,7 @@ impl Index {
     /// Returns whether a delivery took longer than the normal latency.
     pub fn is_late(&self, memory: &dyn Memory, record: &Record) -> bool {
         let send = first_cause(record).and_then(|id| memory.record(id));
-        send.is_some_and(|send| record.at.since(send.at) > self.noise)
+        send.is_some_and(|send| record.at.since(send.at) > self.normal_latency_max)
     }
 
     /// Returns the last record of `node` before record `end` in the given per-node table, such
@@ -336,15 +336,10 @@ pub fn called(report: &ClientReport) -> Option<(Address, u32)> {
     report.call().map(|call| (call.client, call.serial))
 }
 
-/// Returns the fault primitive that a record applies, if any.
-pub fn lever_of(record: &Record) -> Option<&FaultPrimitive> {
-    applied_primitive(record)
-}
-
-/// The same as [`lever_of`], under the name that this crate uses.
+/// The same as [`applied_primitive`], under the name that this crate uses.
 pub(crate) fn applied_primitive(record: &Record) -> Option<&FaultPrimitive> {
     match &record.what {
-        EventKind::Pulled { lever: primitive, .. } => Some(primitive),
+        EventKind::PrimitiveApplied { primitive, .. } => Some(primitive),
         _ => None,
     }
 }

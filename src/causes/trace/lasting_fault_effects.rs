@@ -47,14 +47,14 @@ pub(crate) fn skewed_timestamp_record(
     index: &Index,
     finding: &Finding,
 ) -> Option<EventId> {
-    if index.misdated.is_empty() || !finding.violates_guarantee() {
+    if index.skewed_timestamps.is_empty() || !finding.violates_guarantee() {
         return None;
     }
     let evidence = finding.evidence.iter().chain([&finding.event]);
     let values = evidence.filter_map(|id| finding_facts::value(memory.record(*id)?));
-    let skewed_records = values.filter_map(|value| index.misdated.get(&value).copied());
+    let skewed_records = values.filter_map(|value| index.skewed_timestamps.get(&value).copied());
     skewed_records.max_by_key(|id| match &memory.record(*id)?.what {
-        EventKind::Noted(ProtocolEvent::Holds(stored)) => Some(stored.version),
+        EventKind::Noted(ProtocolEvent::ValueStored(stored)) => Some(stored.version),
         _ => None,
     })
 }

@@ -79,7 +79,7 @@ impl<'a> CausalGraph<'a> {
 
     /// Adds what a client reported about `request` before record `end`.
     fn add_client_reports(self, request: Request, end: EventId, roots: &mut Edges) {
-        let Some(reports) = self.index.calls.get(&request) else { return };
+        let Some(reports) = self.index.request_records.get(&request) else { return };
         roots.extend(reports.iter().copied().filter(|id| *id < end).map(Edge::direct));
     }
 
@@ -107,9 +107,9 @@ impl<'a> CausalGraph<'a> {
         let latest = changes.next()?;
         let downtime = match latest.what {
             // The node was already running again when the period began.
-            EventKind::Life(ProcessState::Up) if latest.at < since => return None,
+            EventKind::StateChanged(ProcessState::Up) if latest.at < since => return None,
             // The node is running again, but may still lack the messages that it missed.
-            EventKind::Life(ProcessState::Up) => latest.at.since(changes.next()?.at),
+            EventKind::StateChanged(ProcessState::Up) => latest.at.since(changes.next()?.at),
             // The node is still paused or down.
             _ => self.record(end).map_or(Instant::ZERO, |record| record.at).since(latest.at),
         };
@@ -133,7 +133,7 @@ impl<'a> CausalGraph<'a> {
 
     /// Lists the nodes of the finding's subject. For a broken invariant or a failure that clients
     /// see, also lists the nodes of its evidence.
-    fn involved_nodes(self, finding: &Finding) -> SmallVec<[Address; 4]> {
+    fn involved_nodes(self, finding: &Finding) -> SmallVec<Address, 4> {
         let mut nodes = SmallVec::new();
         match finding.subject {
             Subject::Node(node) => nodes.push(node),

@@ -33,7 +33,9 @@ pub(crate) fn best_path(
     let Some(best) = best else {
         // The trace shows no path, so link the finding directly to the first fault's first effect.
         return match blamed.first() {
-            Some(named) if named.via != finding.event => vec![finding.event, named.via],
+            Some(named) if named.first_effect != finding.event => {
+                vec![finding.event, named.first_effect]
+            }
             _ => vec![finding.event],
         };
     };
@@ -82,7 +84,7 @@ pub(crate) enum Informativeness {
 
 pub(crate) fn informativeness(record: &Record) -> Informativeness {
     match &record.what {
-        EventKind::Withheld { .. } | EventKind::Life(_) | EventKind::Forgot { .. } => {
+        EventKind::Dropped { .. } | EventKind::StateChanged(_) | EventKind::Forgot { .. } => {
             Informativeness::Loss
         }
         EventKind::Noted(

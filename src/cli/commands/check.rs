@@ -338,7 +338,7 @@ fn validate_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
 /// Reports a `next` lesson that the last page could not open. It must be the name of a built-in
 /// lesson, or the absolute path of a user's.
 fn unknown_next_lesson(lesson: &Lesson) -> Option<Problem> {
-    let Some(LessonStep::End(end)) = lesson.beats.last() else { return None };
+    let Some(LessonStep::End(end)) = lesson.steps.last() else { return None };
     let next = end.next.as_deref()?;
     let builtin_names = LESSONS.iter().map(|(name, _)| *name);
     let is_builtin = builtin_names.clone().any(|name| name == next);
@@ -350,7 +350,7 @@ fn unknown_next_lesson(lesson: &Lesson) -> Option<Problem> {
     let expected = "a built-in lesson or the absolute path of a file";
     let problem = unknown_name_error(&[Field("next")], next, expected, builtin_names);
     // A course lesson has `next` at the top level of its file, and any other in its last step.
-    let last_step = [Field("beats"), Item(lesson.beats.len() - 1)];
+    let last_step = [Field("steps"), Item(lesson.steps.len() - 1)];
     let parent: &[_] = if lesson.course_source().is_some() { &[] } else { &last_step };
     Some(problem.under(parent))
 }
@@ -371,7 +371,7 @@ fn examine_replay(name: &str, replay: &Replay) -> Result<Vec<String>> {
     if let Some(note) = reopened.session.scenario().retired_switches_note() {
         print_error(&format_args!("warning: {name}: {note}"));
     }
-    Ok(reopened.parted.iter().map(ToString::to_string).collect())
+    Ok(reopened.divergence.iter().map(ToString::to_string).collect())
 }
 
 fn examine_scenario(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {
@@ -459,7 +459,7 @@ fn effective_faults(session: &Session) -> Vec<Origin> {
 fn unmet_expectations(session: &Session, spellings: &Spellings) -> Vec<String> {
     let mut unmet = Vec::new();
     for (index, expectation) in session.scenario().expect.iter().enumerate() {
-        let judgement = expectation.judge(session.panel(), session.clock());
+        let judgement = expectation.judge(session.oracles(), session.clock());
         if judgement.is_met() {
             continue;
         }

@@ -106,17 +106,17 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 fn capture_screens(talk: &Talk) -> Vec<RehearsedScreen> {
     let mut screens = talk_rehearsal::give(talk, KeyTiming::Hurried, |_, _| {});
     // Skip the title screen, since the handout has its own title.
-    screens.retain(|screen| screen.stop.phase != Phase::Opens);
+    screens.retain(|screen| screen.stop.phase != Phase::Title);
     screens
 }
 
 /// Returns, for each step, what a reader without the slides must know to answer its question. The
 /// text is empty if the step has no question, or the talk has no deck of slides.
 fn question_contexts(talk: &Talk, deck: Option<&mut Deck>) -> Vec<String> {
-    let mut contexts = vec![String::new(); talk.beats.len()];
+    let mut contexts = vec![String::new(); talk.steps.len()];
     let Some(deck) = deck else { return contexts };
-    for (index, step) in talk.beats.iter().enumerate() {
-        if step.asks.is_some() {
+    for (index, step) in talk.steps.iter().enumerate() {
+        if step.poll.is_some() {
             contexts[index] = deck.context(index);
         }
     }

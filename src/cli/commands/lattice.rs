@@ -75,9 +75,14 @@ fn describe_claims(results: &[Proved]) -> String {
 /// its evidence below it.
 fn describe_result(result: &Proved) -> String {
     let warning = if result.holds { "" } else { "NOT CONFIRMED: " };
-    let claim = format!("{} {} {}", result.by.title(), result.claim.words(), result.of.title());
+    let claim = format!(
+        "{} {} {}",
+        result.simulator_class.title(),
+        result.claim.phrase(),
+        result.of.title()
+    );
     let evidence = english::capitalised(&result.evidence);
-    let details = wrap_long_lines(&format!("    {}\n    {evidence}.", result.says), 0);
+    let details = wrap_long_lines(&format!("    {}\n    {evidence}.", result.explanation), 0);
     format!("  {warning}{claim}\n{details}")
 }
 

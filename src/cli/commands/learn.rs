@@ -11,7 +11,7 @@ use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::run_source::is_lesson;
 use crate::lessons::{COURSE, LESSONS, read_lesson, topics};
 use crate::tui::home::user_lessons::in_a_line;
-use crate::tui::screen_context::startup_options::{OwnLesson, Start};
+use crate::tui::screen_context::startup_options::{Start, UserLessonFile};
 
 /// File extension of lessons.
 const EXTENSION: &str = ".ron";
@@ -100,8 +100,8 @@ pub fn check_folder(folder: Option<PathBuf>) -> Result<Vec<PathBuf>> {
 }
 
 /// Reads user-written lessons from the given files and directories.
-pub fn read_user_lessons(paths: &[PathBuf]) -> Vec<OwnLesson> {
-    let mut lessons: Vec<OwnLesson> = Vec::new();
+pub fn read_user_lessons(paths: &[PathBuf]) -> Vec<UserLessonFile> {
+    let mut lessons: Vec<UserLessonFile> = Vec::new();
     for path in paths {
         // A path that cannot be listed as a folder is taken to be a single lesson file.
         let listing = files::by_name(path, EXTENSION);
@@ -120,7 +120,7 @@ pub fn read_user_lessons(paths: &[PathBuf]) -> Vec<OwnLesson> {
             let is_other_kind = is_folder && text.as_ref().is_ok_and(|text| !is_lesson(text));
             let is_duplicate = lessons.iter().any(|lesson| lesson.name == name);
             if !is_other_kind && !is_duplicate {
-                lessons.push(OwnLesson { name, text });
+                lessons.push(UserLessonFile { name, text });
             }
         }
     }

@@ -103,7 +103,7 @@ fn talk_fragment(argument: &str, args: &Args) -> Result<String> {
     };
 
     let Some(position) = &args.at else { return Ok(format!("{TALK_LINK}{target}")) };
-    let step_number = position.step(&talk)?.beat + 1;
+    let step_number = position.step(&talk)?.step_index + 1;
     Ok(format!("{TALK_LINK}{target}/{step_number}"))
 }
 

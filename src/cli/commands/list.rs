@@ -109,7 +109,7 @@ fn variant_json(variant: &Variant) -> Value {
         "name": variant.name,
         "summary": variant.summary,
         "lost": variant.lost,
-        "kept": variant.kept,
+        "kept": variant.preserves,
         "observed": variant.observed,
         "heals": variant.heals,
         "source": variant.source,

@@ -3,13 +3,11 @@
 //! The matrix has a row for each protocol and a column for each failure class. A *cell* is one
 //! scenario in it, and the cell's *demand* says whether the protocol must survive it or break.
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use itertools::Itertools;
 use serde_json::json;
 
-use super::tolerance;
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::table::{Align, Table};
 use crate::cli::output::text_layout::{paragraph, wrap_long_lines};
@@ -41,14 +39,6 @@ pub struct Args {
     /// Number of threads; it does not affect the result [default: the number of cores]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
     threads: Option<u16>,
-    /// The older spelling of `faultlab tolerance`
-    #[arg(long, conflicts_with_all = ["demand", "seeds", "seed", "threads"])]
-    tolerance: bool,
-    /// The older spelling of `faultlab tolerance --store`
-    #[arg(long, value_name = "FOLDER")]
-    #[arg(conflicts_with_all = ["protocol", "demand", "seeds", "seed"])]
-    #[arg(conflicts_with_all = ["tolerance", "verbose", "json"])]
-    store: Option<PathBuf>,
     /// Also list every scenario or cell with its result
     #[arg(long, short)]
     verbose: bool,
@@ -70,17 +60,6 @@ const LEGEND: &str = "● scripted to hold   ○ scripted to break   ◐ some of
 /// Runs the selected scenarios, and prints their results.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let demand = args.demand.as_deref().map(parse_demand).transpose()?;
-    // These two flags are older spellings of `faultlab tolerance`.
-    if args.tolerance || args.store.is_some() {
-        return tolerance::run(&tolerance::Args {
-            protocol: args.protocol.clone(),
-            store: args.store.clone(),
-            threads: args.threads,
-            verbose: args.verbose,
-            json: args.json,
-        });
-    }
-
     let selected = select_cells(args.protocol.as_deref(), demand)?;
     let threads = args.threads.map_or_else(core_count, usize::from);
     let trials = Trials { count: args.seeds, seed: args.seed, threads };

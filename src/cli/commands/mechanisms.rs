@@ -96,7 +96,7 @@ fn to_json(mechanism: &Mechanism) -> Value {
     json!({
         "name": mechanism.name,
         "contains": mechanism.contains,
-        "misses": mechanism.misses,
+        "misses": mechanism.does_not_contain,
         "costs": mechanism.costs,
         "source": mechanism.source,
         "switch": mechanism.switch,
@@ -165,7 +165,7 @@ fn describe(mechanism: &Mechanism, protocols: &[ProtocolSwitches]) -> String {
     let protocol_names = protocols_with(mechanism, protocols).join(", ");
     let mut rows = vec![
         ("protects against", mechanism.contains),
-        ("limitations", mechanism.misses),
+        ("limitations", mechanism.does_not_contain),
         ("cost", mechanism.costs),
     ];
     if let Some(switch) = mechanism.switch {

@@ -1,7 +1,7 @@
 //! `faultlab present`: presents a talk, controlled with a presentation remote.
 //!
 //! A lesson, an incident, a script or a saved run can be presented too, and is first converted into
-//! a talk. A talk is a list of steps (`Talk::beats`), each of which plays part of a run.
+//! a talk. A talk is a list of steps (`Talk::steps`), each of which plays part of a run.
 //!
 //! `--check` *rehearses* a talk: it plays every step without a screen, and reports those that do
 //! not go as written.
@@ -77,7 +77,7 @@ pub fn run(
 fn list() -> Result<ExitCode> {
     for (name, text) in TALKS {
         let talk = read_talk(name, text)?;
-        let title = format!("{} ({} minutes)", talk.title, minutes(talk.takes()));
+        let title = format!("{} ({} minutes)", talk.title, minutes(talk.duration()));
         print(wrap_hanging(&format!("{name:<14} "), &title))?;
     }
     Ok(ExitCode::SUCCESS)
@@ -117,7 +117,7 @@ pub fn load_talk(wanted: &str) -> Result<NamedTalk> {
     };
 
     // A talk that was generated from a lesson without questions has no steps.
-    if loaded.talk.beats.is_empty() {
+    if loaded.talk.steps.is_empty() {
         return Err(format!("{} has no questions or actions to present", loaded.name).into());
     }
     for note in &loaded.talk.replay_notes {
@@ -207,24 +207,24 @@ fn check(wanted: &str) -> Result<ExitCode> {
 
 /// Prints each step with its planned time, the run's status at its end, its question and its text.
 fn print_outline(talk: &Talk, screens: &[RehearsedScreen]) -> Result<()> {
-    let steps = english::count(talk.beats.len(), "step");
-    let length = minutes(talk.takes());
+    let steps = english::count(talk.steps.len(), "step");
+    let length = minutes(talk.duration());
     print(format_args!("{}{steps}, {length} minutes\n\n", paragraph(&talk.title)))?;
 
     let indent = " ".repeat(8);
     let mut start = Span::ZERO;
-    for (index, step) in talk.beats.iter().enumerate() {
-        // `Phase::Stands` is the pause at the end of a step.
+    for (index, step) in talk.steps.iter().enumerate() {
+        // `Phase::StepEnd` is the pause at the end of a step.
         let end_screen = screens
             .iter()
-            .find(|screen| screen.stop.beat == index && screen.stop.phase == Phase::Stands);
+            .find(|screen| screen.stop.step_index == index && screen.stop.phase == Phase::StepEnd);
         let verdict = end_screen.map_or("", |screen| &screen.verdict);
         print(format_args!("{:>6}  {verdict:<12}  {}\n", minutes(start), step.name))?;
-        if let Some(poll) = &step.asks {
+        if let Some(poll) = &step.poll {
             print(wrap_hanging(&indent, &poll.question))?;
         }
-        print(wrap_hanging(&indent, &step.says))?;
-        start = start + step.takes;
+        print(wrap_hanging(&indent, &step.caption))?;
+        start = start + step.duration;
     }
     Ok(())
 }

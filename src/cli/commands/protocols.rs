@@ -15,7 +15,7 @@ use crate::cli::output::tolerance_table;
 use crate::cli::{Result, print, print_json_line};
 use crate::english;
 use crate::experiments::matrix::{Cell, cells};
-use crate::lab::parse::{name_lookup, source_map};
+use crate::lab::parse::name_lookup;
 use crate::lab::scenario::Expectation;
 use crate::lab::scenario::build_simulation::delivery_properties;
 use crate::lab::scenario::script::moments;
@@ -26,7 +26,7 @@ use crate::oracles;
 use crate::oracles::display_names::Category;
 use crate::oracles::{Kind as PropertyKind, OF_LOAD, OF_MONITORS, Severity, display_names};
 use crate::protocols::mesh::config_value_types::Named;
-use crate::protocols::mesh::{NeedSpec, PartSpec, renamed_fields};
+use crate::protocols::mesh::{DependencySpec, ServiceSpec};
 use crate::protocols::{Entry, PROTOCOLS, ProtocolSpec};
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{MessageClass, MessageKind, MessageSummary};
@@ -76,10 +76,10 @@ fn list(as_json: bool) -> Result<ExitCode> {
 fn summary_json(entry: &Entry) -> Value {
     json!({
         "name": entry.name,
-        "also": entry.also,
+        "also": entry.aliases,
         "title": entry.title,
-        "bears": entry.bears,
-        "breaks": entry.breaks,
+        "bears": entry.tolerates,
+        "breaks": entry.fails_under,
         "source": entry.source,
     })
 }
@@ -103,7 +103,7 @@ impl ProtocolDescription {
     fn to_json(&self) -> Value {
         let entry = self.entry;
         let further_settings = self.settings.further().iter();
-        let lies = LIE_KINDS.iter().zip(entry.lies);
+        let lies = LIE_KINDS.iter().zip(entry.byzantine_behaviours);
 
         let mut object = summary_json(entry);
         object["nodes"] = json!([entry.nodes.start(), entry.nodes.end()]);
@@ -141,10 +141,10 @@ impl ProtocolDescription {
         let entry = self.entry;
         let title = wrap_hanging(&format!("{}: ", entry.display_name()), entry.title);
         let nodes = format!("{} to {}", entry.nodes.start(), entry.nodes.end());
-        let names = std::iter::once(&entry.name).chain(entry.also).join(", ");
+        let names = std::iter::once(&entry.name).chain(entry.aliases).join(", ");
         let facts = [
-            ("built for", entry.bears),
-            ("fails under", entry.breaks),
+            ("built for", entry.tolerates),
+            ("fails under", entry.fails_under),
             ("nodes", &nodes),
             ("names", &names),
             ("source", entry.source),
@@ -182,7 +182,7 @@ impl ProtocolDescription {
         if category == Category::Liveness && kind.grade != Severity::Deviation {
             let _ = write!(text, " Otherwise {}.", Expectation::broken(kind.grade));
         }
-        let is_always_checked = self.entry.judged.contains(&kind.property);
+        let is_always_checked = self.entry.properties.contains(&kind.property);
         if !is_always_checked && let Some(field) = required_field(self.entry, kind.property) {
             let _ = write!(text, " Needs `{field}`.");
         }
@@ -220,7 +220,10 @@ impl ProtocolDescription {
     }
 
     fn byzantine_behaviours(&self) -> String {
-        let rows = ["Opposite", "Value", "Denial"].into_iter().zip(self.entry.lies).collect_vec();
+        let rows = ["Opposite", "Value", "Denial"]
+            .into_iter()
+            .zip(self.entry.byzantine_behaviours)
+            .collect_vec();
         format!("\nByzantine behaviours, for `Lie(kind: …)`\n{}", definitions(2, &rows))
     }
 
@@ -290,7 +293,7 @@ fn property_title(kind: &PropertyKind) -> &'static str {
     if kind.grade == Severity::Deviation { names.violation } else { names.guarantee }
 }
 
-/// The released JSON names of each `LieKind`, in the order of `Entry::lies`.
+/// The released JSON names of each `LieKind`, in the order of `Entry::byzantine_behaviours`.
 const LIE_KINDS: [&str; 3] = ["Contrary", "Value", "Denial"];
 
 /// Lists the properties that a scenario of this protocol can use in `expect`.
@@ -299,7 +302,7 @@ fn checked_properties(entry: &Entry) -> impl Iterator<Item = &'static PropertyKi
     let can_have_queue = matches!(settings, ProtocolSpec::Mesh(_));
     // Start with the protocol's own properties. Add those of overload, of monitors and of message
     // delivery, and then drop duplicates.
-    let mut properties: Vec<&str> = entry.judged.to_vec();
+    let mut properties: Vec<&str> = entry.properties.to_vec();
     properties.extend(OF_LOAD);
     properties.extend(&OF_MONITORS);
     properties.extend(delivery_properties(&settings, can_have_queue));
@@ -323,22 +326,10 @@ fn required_field(entry: &Entry, property: &str) -> Option<&'static str> {
     oracles::needs(property).or(needs_queue.then_some("message_queue"))
 }
 
-/// Writes a default service with one default dependency, as RON. Some fields are still serialised
-/// under their former names, so those are replaced by the names that the manual uses.
+/// Writes a default service with one default dependency, as RON.
 fn service_defaults() -> String {
-    let needs = Named(vec![("db".to_owned(), NeedSpec::default())]);
-    let serialised = write_ron(&PartSpec { needs, ..PartSpec::default() }).unwrap_or_default();
-
-    let mut text = serialised.clone();
-    // Go backwards, so that a replacement does not shift the tokens that are still to come.
-    for token in source_map::tokens(&serialised).collect_vec().into_iter().rev() {
-        // Two fields were called `asks`: a service's `mix` and a health check's `depends_on`. Only
-        // the second appears in the defaults, so take the last of the current names.
-        if let Some(name) = renamed_fields::current_names(&serialised[token.range.clone()]).last() {
-            text.replace_range(token.range, name);
-        }
-    }
-    text
+    let depends_on = Named(vec![("db".to_owned(), DependencySpec::default())]);
+    write_ron(&ServiceSpec { depends_on, ..ServiceSpec::default() }).unwrap_or_default()
 }
 
 /// Returns the label that the UI shows for a message type. Falls back to the type's name if the
@@ -346,7 +337,7 @@ fn service_defaults() -> String {
 fn message_title(kind: &'static MessageKind) -> String {
     // Label two sample messages, one with every field 0 and one with every field 1, and compare.
     let label_with_fields =
-        |value| message_label::word(&MessageSummary::new(kind, [value; 4]), None);
+        |value| message_label::message_name(&MessageSummary::new(kind, [value; 4]), None);
     let label = label_with_fields(0);
     let is_constant = label == label_with_fields(1);
     english::capitalised(if is_constant { &label } else { kind.name })
@@ -365,12 +356,13 @@ const fn message_class_name(class: MessageClass) -> &'static str {
 mod tests {
     use super::*;
     use crate::lab::read_scenario;
-    use crate::lab::scenario::build_simulation::judged;
+    use crate::lab::scenario::build_simulation;
 
     #[test]
     fn the_defaults_of_a_service_can_be_pasted_and_have_the_manuals_names() {
         let text = service_defaults();
-        let read = |text| crate::lab::parse::read_ron::<PartSpec>("t", text).expect("it is valid");
+        let read =
+            |text| crate::lab::parse::read_ron::<ServiceSpec>("t", text).expect("it is valid");
         assert_eq!(read(&text), read(r#"(service_time: "0us", depends_on: ["db"])"#));
         let manual = include_str!("../../../docs/service-graphs.md");
         for field in text.split([' ', '(']).filter_map(|it| it.strip_suffix(':')) {
@@ -386,7 +378,7 @@ mod tests {
             let text = format!("Scenario(title: \"t\", nodes: 3, protocol: {protocol})");
             let scenario = read_scenario("t", &text).expect("it is valid");
             let entry = scenario.protocol.entry();
-            for property in judged(&scenario) {
+            for property in build_simulation::checked_properties(&scenario) {
                 assert!(checked_properties(entry).any(|it| it.property == property), "{property}");
             }
             assert_eq!(required_field(entry, "repeated work"), needs);

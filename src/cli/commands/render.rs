@@ -295,7 +295,7 @@ fn has_script(source: &RunSource) -> bool {
     match source {
         RunSource::Scenario(_, file) => file.scenario.script().next().is_some(),
         RunSource::Replay(replay) => {
-            replay.acts.iter().any(|(_, command)| command.sentence().is_some())
+            replay.commands.iter().any(|(_, command)| command.sentence().is_some())
         }
     }
 }
@@ -307,7 +307,7 @@ fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
     }
     let NamedTalk { name, talk } = present::load_talk(&args.what)?;
     let (from, to) = talk_range(args, &talk)?.into_inner();
-    let last_step = to.beat;
+    let last_step = to.step_index;
     idle_lines::warn_of_talk(&args.what, &talk, last_step);
 
     let mut state = args.open(Start::Talk(Box::new(Presenter::new(name, talk))));
@@ -317,11 +317,11 @@ fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
 
 /// Returns the first and the last position of a talk to record.
 fn talk_range(args: &Args, talk: &Talk) -> Result<RangeInclusive<TalkPosition>> {
-    let end_of_step = TalkPosition::stands;
+    let end_of_step = TalkPosition::step_end;
     // With `--picture-only`, skip the title slide (`OPENS`) and start at the first step.
-    let start = if args.picture_only { talk.numbered(1)? } else { TalkPosition::OPENS };
+    let start = if args.picture_only { talk.numbered(1)? } else { TalkPosition::TITLE };
     if let Some(position) = &args.at {
-        let step_index = position.step(talk)?.beat;
+        let step_index = position.step(talk)?.step_index;
         let still = end_of_step(step_index);
         return Ok(still..=still);
     }
@@ -332,10 +332,10 @@ fn talk_range(args: &Args, talk: &Talk) -> Result<RangeInclusive<TalkPosition>> 
     };
     let to = match &args.to {
         Some(position) => {
-            let step_index = position.step(talk)?.beat;
+            let step_index = position.step(talk)?.step_index;
             end_of_step(step_index)
         }
-        None => end_of_step(talk.beats.len() - 1),
+        None => end_of_step(talk.steps.len() - 1),
     };
     if to < from {
         return Err(BACKWARDS.to_owned().into());
@@ -418,7 +418,7 @@ fn open_lab(args: &Args, session: Session, incident: Option<&'static Incident>) 
     });
     if let Some(lab) = &mut state.lab {
         lab.tell_briefly(args.brief);
-        lab.details = args.panes;
+        lab.shows_detail_panes = args.panes;
         lab.picture = args.picture();
     }
     state
@@ -445,8 +445,8 @@ fn draw_still(
 fn draw_lab(session: &Session, theme: &Theme, args: &Args, buffer: &mut Buffer) {
     let run = RunView {
         session,
-        scene: &session.scene(),
-        standing: &session.active_findings(),
+        snapshot: &session.snapshot(),
+        active_findings: &session.active_findings(),
         faults: &session.faults(),
         chains: &cause_chains(session),
     };

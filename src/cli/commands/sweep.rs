@@ -60,11 +60,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let RunSource::Scenario(name, file) = source else {
         return Err(CliError::from("expected a scenario, found a replay".to_owned()));
     };
-    // If the settings do not fit a built-in scenario, its earlier versions are tried too.
-    let sweep =
-        resolve_run_argument::apply_to_current_or_former(&name, &file.scenario, |scenario| {
-            Sweep::new(scenario, &args.set)
-        })
+    let sweep = Sweep::new(&file.scenario, &args.set)
         .map_err(|error| CliError::from(format!("--set: {error}")))?;
 
     // Refuse a run that would exceed the event limit, and warn of script lines without effect.

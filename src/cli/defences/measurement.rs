@@ -88,7 +88,7 @@ impl Run {
             run.observe_membership(record);
             match record.what {
                 // A fault took effect.
-                EventKind::Pulled { .. } => is_counting = true,
+                EventKind::PrimitiveApplied { .. } => is_counting = true,
                 EventKind::Delivered { detail, .. } => last_delivery = Some(detail),
                 _ => {}
             }
@@ -100,7 +100,7 @@ impl Run {
 
         run.harm.finalize(end, &trial.oracles().verdicts(end));
         let cluster = trial.oracles().truth();
-        let is_running = |node| cluster.member(node).is_some_and(Member::lives);
+        let is_running = |node| cluster.member(node).is_some_and(Member::is_alive);
         run.false_deaths.retain(|&[member, peer]| is_running(member) && is_running(peer));
         run
     }
@@ -110,7 +110,7 @@ impl Run {
         let Some(member) = record.who else { return };
         match record.what {
             // The member declared the peer dead.
-            EventKind::Noted(ProtocolEvent::Buries(peer)) => {
+            EventKind::Noted(ProtocolEvent::DeclaredDead(peer)) => {
                 self.false_deaths.insert([member, peer]);
             }
             EventKind::Noted(ProtocolEvent::Trusts(peer) | ProtocolEvent::Suspects(peer)) => {
@@ -235,9 +235,9 @@ fn intervention(record: &Record) -> Option<Intervention> {
         // In these events, `by` names the mechanism that acted.
         EventKind::Noted(ProtocolEvent::Contained { by, from }) => (by, from),
         EventKind::Client(ClientReport::Avoided { by, node, .. }) => (by, node),
-        EventKind::Client(ClientReport::Spared { by, call }) => (by, call.client),
+        EventKind::Client(ClientReport::Suppressed { by, call }) => (by, call.client),
         // A monitor's probe found the node unhealthy.
-        EventKind::Client(ClientReport::Judged { node, healthy: false, by: probe }) => {
+        EventKind::Client(ClientReport::HealthChanged { node, healthy: false, by: probe }) => {
             (mechanisms::catalogue::monitoring::of_probe(probe)?, node)
         }
         _ => return None,

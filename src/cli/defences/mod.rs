@@ -321,7 +321,7 @@ impl<'a> Search<'a> {
 
 /// Returns each switch, and whether it is on at the end of the run.
 fn final_switch_states(session: &Session, scenario: &Scenario) -> Vec<(Switch, bool)> {
-    let mut states = session.scene().switches;
+    let mut states = session.snapshot().switches;
     // The simulator lists some switches only while a fault makes them matter. Take the state of
     // those from the scenario's last setting.
     for switch in build_simulation::switches(scenario) {

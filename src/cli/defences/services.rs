@@ -21,7 +21,7 @@ use crate::english;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::{Scenario, Session, Trial};
-use crate::protocols::mesh::{NeedSpec, PartSpec, ResolvedService};
+use crate::protocols::mesh::{DependencySpec, ResolvedService, ServiceSpec};
 use crate::sim::trace::CallLeg;
 use crate::sim::{CallEvent, CallFailure, EventKind, Record, TraceLevel};
 
@@ -223,7 +223,7 @@ fn observe(graph: &ServiceGraph, record: &Record, tally: &mut Tally) {
     let Some((caller, dependency_index)) = graph.caller_and_dependency(node, service) else {
         return;
     };
-    let Some(callee) = graph.of(service) else { return };
+    let Some(callee) = graph.service_of(service) else { return };
 
     let mut call = CallTally { tally, caller, callee };
     match event {
@@ -243,12 +243,12 @@ struct CallTally<'a> {
 }
 
 impl CallTally<'_> {
-    fn observe_failure(&mut self, why: CallFailure, dependency: &NeedSpec) {
+    fn observe_failure(&mut self, why: CallFailure, dependency: &DependencySpec) {
         // A limit counts as a defence only if it is tighter than the default.
-        let default = NeedSpec::default();
+        let default = DependencySpec::default();
         match why {
             CallFailure::PoolTimeout if dependency.pool < default.pool => self.count(Guard::Pool),
-            CallFailure::Overloaded if self.callee.spec.queue < PartSpec::default().queue => {
+            CallFailure::Overloaded if self.callee.spec.queue < ServiceSpec::default().queue => {
                 self.count(Guard::Queue);
             }
             // Skip the timeout of a traffic source: it models the patience of users, and is no
@@ -258,21 +258,23 @@ impl CallTally<'_> {
             {
                 self.count(Guard::Timeout);
             }
-            CallFailure::BreakerOpen if dependency.breaker.is_some() => self.count(Guard::Breaker),
+            CallFailure::BreakerOpen if dependency.circuit_breaker.is_some() => {
+                self.count(Guard::Breaker)
+            }
             CallFailure::Deadline if dependency.deadline.is_some() => self.count(Guard::Deadline),
             _ => {}
         }
 
         // Any failure may trigger these guards without a trace record, so test them with a rerun.
-        if dependency.breaker.is_some() {
+        if dependency.circuit_breaker.is_some() {
             self.add_candidate(Guard::Breaker);
         }
         if dependency.deadline.is_some() {
             self.add_candidate(Guard::Deadline);
         }
-        if dependency.tries > 1 {
+        if dependency.attempts > 1 {
             self.add_candidate(Guard::Retry);
-            if dependency.budget.is_some() {
+            if dependency.retry_budget.is_some() {
                 self.add_candidate(Guard::Budget);
             }
         }
@@ -315,7 +317,7 @@ fn count_calls(
         ControlFlow::Continue(())
     });
 
-    let name = |index: usize| graph.parts[index].name.clone();
+    let name = |index: usize| graph.services[index].name.clone();
     counts
         .into_iter()
         .map(|((caller, callee), count)| {

@@ -23,8 +23,6 @@ pub(crate) use identity::{destination, is_same_file, is_standard_output};
 pub(crate) use search_folder::{FolderSearch, Skip, is_hidden};
 pub use write_output::write_out;
 
-#[doc(hidden)]
-pub use crate::compat::types::cli_files::*;
 use crate::lab::Report;
 use crate::lab::parse::encoding::{SAVE_AS_UTF8, decode_any_size};
 

@@ -138,7 +138,7 @@ impl ChainJson {
             confirmed: is_confirmed(chain),
             told: chain.tell(session),
             dormant: latent_conditions,
-            helps: remedy_search::tell(&tried),
+            helps: remedy_search::summarise_fixes(&tried),
             decided: probability
                 .map(|probability| FailureProbabilityJson::of(probability, session, chain)),
             remedies: tried.iter().map(|remedy| RemedyJson::of(remedy, remedies)).collect(),
@@ -193,7 +193,7 @@ impl FindingJson {
     fn of(finding: &Finding) -> FindingJson {
         FindingJson {
             property: finding.property,
-            grade: finding.grade.word(),
+            grade: finding.grade.name(),
             subject: finding.subject.to_string(),
             at_us: finding.at.0,
             text: finding.text.clone(),
@@ -204,7 +204,7 @@ impl FindingJson {
 impl ContainmentJson {
     fn of(containment: &Containment) -> ContainmentJson {
         ContainmentJson {
-            by: containment.by,
+            by: containment.mechanism,
             text: containment.text.clone(),
             confirmed: containment.confirmed,
         }
@@ -217,7 +217,7 @@ impl FailureProbabilityJson {
         session: &Session,
         chain: &Chain,
     ) -> FailureProbabilityJson {
-        let samples = probability.odds().into_iter().map(|sample| ProbabilitySampleJson {
+        let samples = probability.samples().into_iter().map(|sample| ProbabilitySampleJson {
             at_us: sample.at.0,
             failed: sample.failed,
             of: sample.of,
@@ -225,7 +225,7 @@ impl FailureProbabilityJson {
         FailureProbabilityJson {
             at_us: probability.moment().map(|at| at.0),
             odds: samples.collect(),
-            text: probability.tell(session, chain),
+            text: probability.describe(session, chain),
         }
     }
 }
@@ -236,17 +236,17 @@ impl RemedyJson {
             Change::Switch { switch, on } => (Some(switch), Some(on)),
             _ => (None, None),
         };
-        let (remaining_failures, original_failures) = remedy.left;
+        let (remaining_failures, original_failures) = remedy.failures;
         let rerun = remedies.and_then(|remedies| remedies.open(&remedy.change));
         RemedyJson {
             change: remedy.change.id(),
             switch,
             on,
-            outcome: remedy.outcome.word(),
+            outcome: remedy.outcome.label(),
             left: remaining_failures,
             of: original_failures,
-            breaks: remedy.breaks.clone(),
-            price: remedy.price,
+            breaks: remedy.violated_properties.clone(),
+            price: remedy.failure_score,
             token: rerun.map_or_else(String::new, |session| Replay::of(&session).to_token()),
         }
     }

@@ -128,13 +128,13 @@ impl Outcome {
         chains: &[ExplainedChain],
         remedies: Option<&Remedies>,
     ) -> Outcome {
-        let verdicts = session.panel().verdicts(session.clock());
+        let verdicts = session.oracles().verdicts(session.clock());
         Outcome {
             scenario: name.to_owned(),
             title: session.scenario().title.clone(),
             seed: session.seed(),
             digest: Digest(session.digest()).to_string(),
-            events: session.position().moves,
+            events: session.position().steps,
             virtual_us: session.clock().0,
             verdicts: verdicts.iter().map(|verdict| VerdictJson::of(verdict, session)).collect(),
             faults: injected_faults(session),
@@ -157,7 +157,7 @@ impl Outcome {
             .chain(self.harmless.iter_mut().map(|fault| &mut fault.text))
             .chain(self.chains.iter_mut().flat_map(ChainJson::texts));
         for text in texts {
-            *text = names.tell(text);
+            *text = names.substitute_names(text);
         }
         self
     }
@@ -183,10 +183,10 @@ fn injected_faults(session: &Session) -> Vec<FaultJson> {
         label: faults::label(&fault.spec),
         planned: match fault.origin {
             Origin::Scenario(id) => Some(id),
-            Origin::Hand => None,
+            Origin::User => None,
         },
         at_us: fault.at.0,
-        stage: status.word(),
+        stage: status.name(),
     });
     faults.collect()
 }
@@ -206,7 +206,7 @@ fn toggled_switches(session: &Session) -> Vec<SwitchJson> {
 fn expectations(session: &Session) -> Vec<ExpectationJson> {
     let mut results = Vec::new();
     for expectation in &session.scenario().expect {
-        let judgement = expectation.judge(session.panel(), session.clock());
+        let judgement = expectation.judge(session.oracles(), session.clock());
         results.push(ExpectationJson {
             expect: expectation.to_string(),
             met: judgement.is_met(),
@@ -235,14 +235,15 @@ fn harmless_faults(session: &Session, chains: &[ExplainedChain]) -> Vec<Harmless
 fn is_harm_unexplained(session: &Session) -> bool {
     let Some(recorder) = session.service_levels() else { return false };
     let is_degraded = recorder.levels(session.clock()).overall().recovery > Recovery::Unaffected;
-    let is_violated = |verdict: &Verdict| verdict.grade != Severity::Deviation && verdict.count > 0;
+    let is_violated =
+        |verdict: &Verdict| verdict.severity != Severity::Deviation && verdict.count > 0;
     is_degraded && !session.verdicts().iter().any(is_violated)
 }
 
 /// Lists, for each node and monitor, the time spent healthy, in a false alarm, in a gray failure
 /// and in a detected failure.
 fn monitor_views(session: &Session) -> Vec<MonitorViewJson> {
-    let cluster = session.panel().truth();
+    let cluster = session.oracles().truth();
     let mut views = Vec::new();
     for node in (1..=cluster.nodes()).map(Address::Node) {
         for (config, health) in cluster.observed_health().of(node) {
@@ -251,8 +252,8 @@ fn monitor_views(session: &Session) -> Vec<MonitorViewJson> {
                 monitor: config.monitor.to_string(),
                 probe: config.probe,
                 node: node.to_string(),
-                cell: health.cell.word(),
-                well_us: micros_in(Cell::Well),
+                cell: health.cell.label(),
+                well_us: micros_in(Cell::Healthy),
                 alarm_us: micros_in(Cell::Alarm),
                 gray_us: micros_in(Cell::Gray),
                 detected_us: micros_in(Cell::Detected),
@@ -264,11 +265,11 @@ fn monitor_views(session: &Session) -> Vec<MonitorViewJson> {
 
 impl VerdictJson {
     fn of(verdict: &Verdict, session: &Session) -> VerdictJson {
-        let truth = session.panel().truth();
+        let truth = session.oracles().truth();
         VerdictJson {
             property: verdict.property,
-            grade: verdict.grade.word(),
-            verdict: verdict.word(),
+            grade: verdict.severity.name(),
+            verdict: verdict.name(),
             tested: verdict.first.is_some()
                 || crate::oracles::evidence::is_tested(verdict.property, truth, session.clock()),
             at_us: verdict.at.map(|at| at.0),

@@ -1,6 +1,6 @@
 //! The question sheet and the answer sheet of a talk, as Markdown.
 //!
-//! A talk is a series of steps (`Talk::beats`), some of which ask the audience a question. It may
+//! A talk is a series of steps (`Talk::steps`), some of which ask the audience a question. It may
 //! show an *incident*, which is a model of a real outage.
 //!
 //! A sheet is a list of Markdown blocks. Every text that comes from a file goes through `escape`.
@@ -242,8 +242,8 @@ impl Handout<'_> {
             return Vec::new();
         }
         let mut questions = Vec::new();
-        for (index, step) in self.talk.beats.iter().enumerate() {
-            if let Some(question) = &step.asks {
+        for (index, step) in self.talk.steps.iter().enumerate() {
+            if let Some(question) = &step.poll {
                 questions.push(QuestionStep { number: questions.len() + 1, index, step, question });
             }
         }
@@ -266,16 +266,16 @@ impl Handout<'_> {
     /// Describes the outcome of one step of the talk: its headline and caption, or its comparison
     /// table and caption.
     fn step_outcome(&self, step_index: usize) -> String {
-        let step = &self.talk.beats[step_index];
+        let step = &self.talk.steps[step_index];
         let final_screen = self.screens.iter().position(|screen| {
-            let is_end_of_step = screen.stop.phase == Phase::Stands;
-            let screen_step = screen.stop.beat;
+            let is_end_of_step = screen.stop.phase == Phase::StepEnd;
+            let screen_step = screen.stop.step_index;
             screen_step == step_index && is_end_of_step
         });
         let Some(screen_index) = final_screen else { return String::new() };
         let screen = &self.screens[screen_index];
 
-        let mut caption = escape(&step.says);
+        let mut caption = escape(&step.caption);
         if self.links_screens {
             caption = format!("{caption} [Screen]({})", screen_file(screen_index));
         }
@@ -307,8 +307,8 @@ impl Handout<'_> {
         }
         let has_questions = !self.question_steps().is_empty();
         let mut blocks = Vec::new();
-        for (index, step) in self.talk.beats.iter().enumerate() {
-            let is_plain_comparison = step.asks.is_none() && !step.compares.is_empty();
+        for (index, step) in self.talk.steps.iter().enumerate() {
+            let is_plain_comparison = step.poll.is_none() && !step.compares.is_empty();
             if !has_questions || is_plain_comparison {
                 blocks.push(self.step_outcome(index));
             }
@@ -324,7 +324,7 @@ impl Handout<'_> {
     /// Returns the "Terms" section: the talk's own definitions, or else the glossary entries for
     /// terms that it uses.
     fn terms(&self) -> Vec<String> {
-        let mut terms = self.talk.words.clone();
+        let mut terms = self.talk.terms.clone();
         if terms.is_empty() {
             let questions =
                 self.question_steps().into_iter().map(|asked| asked.question.question.as_str());

@@ -1,8 +1,8 @@
 //! Export of a run's trace and client history as JSON Lines.
 //!
 //! The run is replayed from its inputs, so the export includes records that a long session has
-//! already discarded. The replay must produce the same digest. The names of events and their fields
-//! are released, so some differ from the names in the code.
+//! already discarded. The replay must produce the same digest. Users' programs read the names
+//! of events and their fields, so those do not follow the names in the code.
 //!
 //! The trace has one object per record: its `id`, time (`at_us`), node or client (`who`), causes
 //! (`because`) and event name (`what`), together with the event's own fields. The `of_*` functions
@@ -23,8 +23,8 @@ use crate::lab::text::trace_record;
 use crate::lab::{Session, Trial};
 use crate::sim::{
     Address, CallEvent, CallFailure, CallId, CausalParent, ClientReport, Decision, DropReason,
-    EventKind, InstanceEvent, MessageSummary, MissingValue, Op, Outcome, ProbeFailure, ProbeKind,
-    ProtocolEvent, Record, Slot, StoredVersion, TraceLevel,
+    EventKind, FaultPrimitive, InstanceEvent, Lie, LieKind, MessageSummary, MissingValue, Op,
+    Outcome, ProbeFailure, ProbeKind, ProtocolEvent, Record, Slot, StoredVersion, TraceLevel,
 };
 
 /// Writes the trace of a run to one file and its client history to another.
@@ -47,7 +47,7 @@ pub fn write(session: &Session, trace: Option<&Path>, history: Option<&Path>) ->
     });
 
     if replay.world().digest() != session.digest() {
-        let events = session.position().moves;
+        let events = session.position().steps;
         return Err(CliError::from(format!(
             "the run is not deterministic: it diverged before event {events}"
         )));
@@ -140,7 +140,7 @@ fn record_json(session: &Session, record: &Record) -> Value {
     json["what"] = json!(name);
     // A decision's details are exported as a sentence, in the protocol's own terms.
     if record.decision().is_some() {
-        let terminology = &session.scenario().protocol.entry().words;
+        let terminology = &session.scenario().protocol.entry().terminology;
         json["text"] = json!(trace_record::describe(record, terminology));
     }
     json
@@ -155,32 +155,67 @@ fn of_event_kind(kind: &EventKind) -> EventJson {
         EventKind::Delivered { from, detail } => {
             event("delivered").with("from", from.to_string()).with_message(detail)
         }
-        EventKind::Withheld { from, detail, why } => event("withheld")
+        EventKind::Dropped { from, detail, why } => event("withheld")
             .with("from", from.to_string())
             .with_message(detail)
             .with("why", drop_reason(*why)),
         EventKind::Fired { timer } => event("fired").with("timer", timer),
-        EventKind::Saved { ticket } => event("saved").with("ticket", ticket),
-        EventKind::Synced { ticket } => event("synced").with("ticket", ticket),
+        EventKind::Saved { write_id } => event("saved").with("ticket", write_id),
+        EventKind::Synced { write_id } => event("synced").with("ticket", write_id),
         EventKind::Forgot { writes } => event("forgot").with("writes", writes),
         EventKind::Missing(values) => {
             let value =
                 |missing: &MissingValue| json!({"key": missing.key, "value": missing.value});
             event("missing").with("values", values.iter().map(value).collect::<Vec<_>>())
         }
-        EventKind::Corrupted { spot } => event("corrupted").with("place", spot.words()),
+        EventKind::Corrupted { site } => event("corrupted").with("place", site.phrase()),
         EventKind::Noted(protocol_event) => of_protocol_event(protocol_event),
         EventKind::Client(report) => of_client_report(report),
         EventKind::Call(call_event) => of_call_event(*call_event),
-        EventKind::Life(process_state) => event("life").with("life", process_state.word()),
+        EventKind::StateChanged(process_state) => event("life").with("life", process_state.name()),
         EventKind::Injected(fault) => event("injected").with("fault", fault.to_string()),
-        EventKind::Pulled { fault, lever: primitive } => {
-            event("pulled").with("fault", fault.to_string()).with("lever", format!("{primitive:?}"))
+        EventKind::PrimitiveApplied { fault, primitive } => {
+            event("pulled").with("fault", fault.to_string()).with("lever", lever(primitive))
         }
         EventKind::Healed(fault) => event("healed").with("fault", fault.to_string()),
         EventKind::Switched { switch, on } => {
             event("switched").with("switch", switch).with("on", on)
         }
+    }
+}
+
+/// Writes a primitive as JSON traces have it: like its `Debug` text, but with their own names.
+fn lever(primitive: &FaultPrimitive) -> String {
+    match primitive {
+        FaultPrimitive::Link { from, to, impairment } => {
+            format!("Link {{ from: {from:?}, to: {to:?}, fate: {impairment:?} }}")
+        }
+        FaultPrimitive::Omit { node, direction, rate } => {
+            format!("Omit {{ node: {node:?}, way: {direction:?}, rate: {rate:?} }}")
+        }
+        FaultPrimitive::Disk { node, durability } => {
+            format!("Disk {{ node: {node:?}, mood: {durability:?} }}")
+        }
+        FaultPrimitive::Write { node, fault } => {
+            format!("Write {{ node: {node:?}, trouble: {fault:?} }}")
+        }
+        FaultPrimitive::Reject { node, rate, rejection } => {
+            format!("Reject {{ node: {node:?}, rate: {rate:?}, how: {rejection:?} }}")
+        }
+        FaultPrimitive::OverrideSwitch { node, switch, on } => {
+            format!("Turn {{ node: {node:?}, switch: {switch:?}, on: {on:?} }}")
+        }
+        FaultPrimitive::Lie { node, lie: Lie::Forge { kind, to } } => {
+            let says = match kind {
+                LieKind::Opposite => "Contrary".to_owned(),
+                kind => format!("{kind:?}"),
+            };
+            format!("Lie {{ node: {node:?}, lie: Tell {{ says: {says}, to: {to:?} }} }}")
+        }
+        FaultPrimitive::Corrupt { node, site, rate } => {
+            format!("Corrupt {{ node: {node:?}, spot: {site:?}, rate: {rate:?} }}")
+        }
+        other => format!("{other:?}"),
     }
 }
 
@@ -202,7 +237,7 @@ fn drop_reason(why: DropReason) -> String {
 fn of_protocol_event(protocol_event: &ProtocolEvent) -> EventJson {
     match protocol_event {
         ProtocolEvent::Role { role, epoch } => {
-            event("role").with("role", role.word()).with("epoch", epoch)
+            event("role").with("role", role.name()).with("epoch", epoch)
         }
         ProtocolEvent::Voted { epoch, candidate } => {
             event("voted").with("epoch", epoch).with("candidate", candidate.to_string())
@@ -212,21 +247,21 @@ fn of_protocol_event(protocol_event: &ProtocolEvent) -> EventJson {
         ProtocolEvent::Restored(log) => event("restored").with("entries", log.len()),
         ProtocolEvent::Prepared { slot, entry } => event("prepared").with_log_entry(*slot, *entry),
         ProtocolEvent::Decided { slot, entry } => event("decided").with_log_entry(*slot, *entry),
-        ProtocolEvent::Holds(stored) => event("holds").with_stored_version(stored),
+        ProtocolEvent::ValueStored(stored) => event("holds").with_stored_version(stored),
         ProtocolEvent::Superseded(stored) => event("superseded").with_stored_version(stored),
         ProtocolEvent::Found(versions) => event("found").with("copies", versions.len()),
         ProtocolEvent::Overloaded { waiting } => event("overloaded").with("waiting", waiting),
-        ProtocolEvent::Taken { connections, waiting } => {
+        ProtocolEvent::PoolExhausted { connections, waiting } => {
             event("taken").with("connections", connections).with("waiting", waiting)
         }
         ProtocolEvent::Impaired { by } => event("impaired").with("by", by),
-        ProtocolEvent::Mended { by } => event("mended").with("by", by),
-        ProtocolEvent::Relieved => event("relieved"),
+        ProtocolEvent::Recovered { by } => event("mended").with("by", by),
+        ProtocolEvent::OverloadCleared => event("relieved"),
         ProtocolEvent::Repairs => event("repairs"),
         ProtocolEvent::Instance(instance_event) => of_instance_event(*instance_event),
         ProtocolEvent::Suspects(node) => event("suspects").with("about", node.to_string()),
         ProtocolEvent::Trusts(node) => event("trusts").with("about", node.to_string()),
-        ProtocolEvent::Buries(node) => event("buries").with("about", node.to_string()),
+        ProtocolEvent::DeclaredDead(node) => event("buries").with("about", node.to_string()),
         ProtocolEvent::Stored { epoch } => event("stored").with("epoch", epoch),
         ProtocolEvent::TransactionBegan { transaction, participants } => {
             event("began").with_transaction(*transaction).with("participants", participants)
@@ -269,8 +304,8 @@ fn of_client_report(report: &ClientReport) -> EventJson {
         ClientReport::Called { call, .. } => event("called").with_request(*call),
         ClientReport::Retried { call, .. } => event("retried").with_request(*call),
         ClientReport::Returned { call, .. } => event("returned").with_request(*call),
-        ClientReport::GaveUp { call, .. } => event("gave up").with_request(*call),
-        ClientReport::Spared { call, .. } => event("spared").with_request(*call),
+        ClientReport::Abandoned { call, .. } => event("gave up").with_request(*call),
+        ClientReport::Suppressed { call, .. } => event("spared").with_request(*call),
         ClientReport::Circuit { call, .. } => event("circuit").with_request(*call),
         ClientReport::Avoided { call, node, by } => {
             event("avoided").with_request(*call).with("node", node.to_string()).with("by", by)
@@ -282,7 +317,7 @@ fn of_client_report(report: &ClientReport) -> EventJson {
         ClientReport::Watches { probe, within } => {
             event("watches").with("probe", probe).with("within_us", within.0)
         }
-        ClientReport::Judged { node, healthy, by } => {
+        ClientReport::HealthChanged { node, healthy, by } => {
             event("judged").with("node", node.to_string()).with("healthy", healthy).with("by", by)
         }
     }
@@ -341,7 +376,7 @@ fn history_entry(record: &Record) -> Option<Value> {
     let EventKind::Client(report) = &record.what else { return None };
     let (kind, call, op, value) = match *report {
         ClientReport::Called { call, op } => ("invoke", call, op, written_value(op)),
-        ClientReport::GaveUp { call, op } => ("info", call, op, written_value(op)),
+        ClientReport::Abandoned { call, op } => ("info", call, op, written_value(op)),
         ClientReport::Returned { call, op, outcome } => match outcome {
             // A partial or cached response is encoded as a read of a sentinel, not a real value.
             Outcome::IN_PART | Outcome::OLD => ("ok", call, op, None),
@@ -350,12 +385,12 @@ fn history_entry(record: &Record) -> Option<Value> {
             Outcome::Written | Outcome::Redirect(_) => ("ok", call, op, written_value(op)),
         },
         ClientReport::Retried { .. }
-        | ClientReport::Spared { .. }
+        | ClientReport::Suppressed { .. }
         | ClientReport::Circuit { .. }
         | ClientReport::Avoided { .. }
         | ClientReport::Saw(_)
         | ClientReport::Watches { .. }
-        | ClientReport::Judged { .. } => return None,
+        | ClientReport::HealthChanged { .. } => return None,
     };
     Some(json!({
         "at_us": record.at.0,

@@ -93,7 +93,7 @@ impl ReportContext<'_> {
             .run
             .verdicts
             .iter()
-            .filter(|verdict| verdict.grade == Severity::Deviation && verdict.count > 0)
+            .filter(|verdict| verdict.severity == Severity::Deviation && verdict.count > 0)
             .filter(|verdict| !reported_separately.contains(&verdict.property))
             .map(|verdict| display_names::for_property(verdict.property).violation)
             .collect();

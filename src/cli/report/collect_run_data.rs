@@ -37,12 +37,12 @@ pub struct Request {
 impl Request {
     /// Returns the response, or `None` if the request got none.
     pub fn outcome(&self) -> Option<Outcome> {
-        self.operation.returned.map(|(_, outcome)| outcome)
+        self.operation.response.map(|(_, outcome)| outcome)
     }
 
     /// Returns the latency, if the request succeeded.
     pub fn success_latency(&self) -> Option<Span> {
-        let (at, outcome) = self.operation.returned?;
+        let (at, outcome) = self.operation.response?;
         let is_success = !self.status.is_failed() && outcome != Outcome::Refused;
         is_success.then(|| at.since(self.operation.called_at))
     }
@@ -232,7 +232,9 @@ impl Measurements {
     /// Tracks leaders, bad client attempts and faults.
     fn observe_event(&mut self, record: &Record) {
         match (&record.what, record.who) {
-            (EventKind::Noted(ProtocolEvent::Role { role, .. }), Some(node)) if role.leads() => {
+            (EventKind::Noted(ProtocolEvent::Role { role, .. }), Some(node))
+                if role.is_leading() =>
+            {
                 self.leaders.insert(node, *role);
             }
             // A node stops leading if it takes any other role or restarts.
@@ -245,7 +247,7 @@ impl Measurements {
             {
                 self.bad_attempts.push(*attempt);
             }
-            (EventKind::Pulled { fault, lever: primitive }, _) => {
+            (EventKind::PrimitiveApplied { fault, primitive }, _) => {
                 self.observe_fault(*fault, primitive, record.at);
             }
             (EventKind::Healed(fault), _) => {
@@ -260,7 +262,7 @@ impl Measurements {
     /// Records that the simulator applied `primitive`, which is one of the effects of `fault`.
     fn observe_fault(&mut self, fault: FaultId, primitive: &FaultPrimitive, at: Instant) {
         // `held` returns the nodes that the primitive targets.
-        let targets = primitive.held().unwrap_or_default();
+        let targets = primitive.targets().unwrap_or_default();
         self.targets.entry(fault).or_default().extend(targets);
 
         let leader = targets.iter().find_map(|&node| {

@@ -117,7 +117,7 @@ impl<'a> InjectedFault<'a> {
         }
         if !self.is_described_by_heading() {
             // `broke` describes what the fault did, with its parameters.
-            let parameters = fault_descriptions::broke(self.session, &self.fault);
+            let parameters = fault_descriptions::describe_effect(self.session, &self.fault);
             let _ = write!(text, ": {parameters}");
         }
         text
@@ -164,7 +164,7 @@ impl<'a> InjectedFault<'a> {
         if !self.nodes.contains(&node) {
             return None;
         }
-        let role_name = self.session.scenario().protocol.entry().words.role(role);
+        let role_name = self.session.scenario().protocol.entry().terminology.role(role);
         Some(format!("the {role_name} {node}"))
     }
 }

@@ -46,7 +46,7 @@ impl ReportContext<'_> {
     /// Measures how long the nodes that findings of `property` name were in the health `state`,
     /// which is a gray failure or a false alarm.
     fn health_disagreement(&self, property: &str, state: Cell) -> Option<HealthDisagreement> {
-        let health = self.session.panel().truth().observed_health();
+        let health = self.session.oracles().truth().observed_health();
         let mut nodes = Vec::new();
         let mut longest = Span::ZERO;
         for node in self.reported_nodes(property) {

@@ -30,7 +30,7 @@ use crate::cli::explain_run::ExplainedChain;
 use crate::cli::output::text_layout::percent;
 use crate::english;
 use crate::lab::Session;
-use crate::lab::scenario::build_simulation::judged;
+use crate::lab::scenario::build_simulation::checked_properties;
 use crate::lab::text::{statements, values::ValueNames};
 use crate::oracles::client_harm::Harm;
 use crate::oracles::failures::linearizable;
@@ -137,7 +137,8 @@ impl ReportContext<'_> {
         if self.run.total() == 0 {
             return Some("this run has no clients that could observe the violation");
         }
-        let is_checked = judged(self.session.scenario()).contains(&linearizable::KIND.property);
+        let is_checked =
+            checked_properties(self.session.scenario()).contains(&linearizable::KIND.property);
         let saw_unsafe_result = self.session.signals().filter_map(Signal::raised).any(|finding| {
             finding.grade == Severity::Failure && matches!(Harm::of(finding), Some(Harm::Unsafe(_)))
         });
@@ -246,7 +247,7 @@ impl ReportContext<'_> {
             .iter()
             .filter(|request| finding.evidence.contains(&request.operation.witness()))
             .collect();
-        requests.sort_by_key(|request| request.operation.called);
+        requests.sort_by_key(|request| request.operation.invocation);
 
         let values = ValueNames::of_run(self.session);
         requests.into_iter().map(|request| evidence_row(request, &values)).collect()

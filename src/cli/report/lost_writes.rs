@@ -122,7 +122,7 @@ fn writes_missing_from_new_leader(
 fn writes_of_last_leader(trial: &Trial) -> Option<BTreeSet<RequestId>> {
     let cluster = trial.oracles().truth();
     let (_, leader) = cluster.last_led()?;
-    let log = &cluster.member(leader.by)?.log;
+    let log = &cluster.member(leader.leader)?.log;
     let entries = (1..=log.len()).filter_map(|index| log.get(index));
     Some(entries.filter_map(|entry| CallId::of_key(entry.slot.value)).collect())
 }

@@ -362,7 +362,7 @@ impl Expectations {
         let mut unjudged = Vec::new();
         for (index, expectation) in expectations.iter().enumerate() {
             let quote = || spellings.quote_expectation(index, expectation);
-            let judgement = expectation.judge(session.panel(), session.clock());
+            let judgement = expectation.judge(session.oracles(), session.clock());
             if judgement == Judgement::NotMet {
                 let actual = describe_first_finding(session, verdicts, expectation.property());
                 unmet.push(format!("{}: {actual}", quote()));

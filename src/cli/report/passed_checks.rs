@@ -38,8 +38,8 @@ impl ReportContext<'_> {
 
     /// Returns whether a verdict is about a guarantee that applies to the run and was not violated.
     fn is_listed(&self, verdict: &Verdict) -> bool {
-        let is_guarantee = verdict.grade != Severity::Deviation;
-        let applies = verdict.grade != Severity::Failure || self.run.total() > 0;
+        let is_guarantee = verdict.severity != Severity::Deviation;
+        let applies = verdict.severity != Severity::Failure || self.run.total() > 0;
         let has_held = verdict.state == State::Held && verdict.count == 0;
         is_guarantee && applies && has_held && !self.contradicts_summary(verdict)
     }
@@ -52,7 +52,7 @@ impl ReportContext<'_> {
         let mut invariants = Vec::new();
         for verdict in passed {
             let name = guarantee_name(verdict);
-            if verdict.grade == Severity::Breach {
+            if verdict.severity == Severity::Breach {
                 invariants.push(name.to_owned());
             } else if has_unanswered && verdict.property == latency_slo::KIND.property {
                 names.push(format!("{name} (answered requests only)"));
@@ -85,7 +85,7 @@ impl ReportContext<'_> {
     }
 
     fn is_tested(&self, verdict: &Verdict) -> bool {
-        evidence::is_tested(verdict.property, self.session.panel().truth(), self.run.end)
+        evidence::is_tested(verdict.property, self.session.oracles().truth(), self.run.end)
     }
 }
 

@@ -167,7 +167,7 @@ impl Report {
 
     /// Replaces node ids with service names, and reformats times and request ids.
     pub(super) fn in_report_notation(&self, text: &str) -> String {
-        reformat_times_and_ids(&self.names.tell(text))
+        reformat_times_and_ids(&self.names.substitute_names(text))
     }
 }
 

@@ -40,7 +40,7 @@ impl ReportContext<'_> {
     /// Returns whether the system serves requests, but the run has none to show how well.
     pub fn lacks_requests(&self) -> bool {
         let checks_requests =
-            self.run.verdicts.iter().any(|verdict| verdict.grade == Severity::Failure);
+            self.run.verdicts.iter().any(|verdict| verdict.severity == Severity::Failure);
         checks_requests && self.run.requests.is_empty()
     }
 

@@ -103,7 +103,7 @@ impl ReportContext<'_> {
         // Try every wording of the effect before shortening the cause.
         for suffix in &suffixes {
             for effect in effects {
-                line = names.tell(&format!("{effect}.{suffix}"));
+                line = names.substitute_names(&format!("{effect}.{suffix}"));
                 if status_width + line.width() <= WIDTH {
                     return line;
                 }

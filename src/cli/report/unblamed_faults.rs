@@ -20,7 +20,7 @@ use super::describe_faults::InjectedFault;
 use super::group_violations::ViolationGroup;
 use super::incident_section::{ReportContext, limiting_mechanisms};
 use crate::causes::counterfactual::pin_fault_targets;
-use crate::causes::{Chain, pinned, spared};
+use crate::causes::{Chain, failures_avoided, pinned};
 use crate::english;
 use crate::oracles::{Finding, Severity, Signal, display_names};
 use crate::sim::{FaultId, TraceLevel};
@@ -65,7 +65,7 @@ impl ReportContext<'_> {
 
     /// Finds out by reruns what an unblamed fault contributed to a run that has violations.
     fn contribution_note(&self, fault: FaultId, heading: &str) -> Note {
-        let avoided_failures = spared(self.session, self.session.journal(), fault);
+        let avoided_failures = failures_avoided(self.session, self.session.journal(), fault);
         if avoided_failures > 0 {
             let fewer = english::count(avoided_failures, "fewer failure");
             return Note::new("contributed", format!("{heading}; a rerun without it has {fewer}"));

@@ -20,7 +20,7 @@ pub(super) struct Stream {
 
 /// Iterates over the pairs of traffic source and request type that have a non-zero rate.
 pub(super) fn streams(layout: &ServiceGraph) -> impl Iterator<Item = Stream> {
-    (0..layout.parts.len()).flat_map(|source| streams_from(layout, source))
+    (0..layout.services.len()).flat_map(|source| streams_from(layout, source))
 }
 
 /// Iterates over the streams that belong to a group of requests.
@@ -33,9 +33,9 @@ pub(super) fn streams_in(
 
 /// Lists the streams of one service, which has none unless it is a traffic source.
 fn streams_from(layout: &ServiceGraph, source: usize) -> Vec<Stream> {
-    let spec = &layout.parts[source].spec;
-    let Some(rate) = spec.calls else { return Vec::new() };
-    let mix = &spec.asks;
+    let spec = &layout.services[source].spec;
+    let Some(rate) = spec.rate else { return Vec::new() };
+    let mix = &spec.mix;
 
     // Kind 0 is the default request type, which gets whatever share the named types leave.
     let share_ppm = |name: &String| mix.get(name).map_or(0, |share| share.as_ppm());

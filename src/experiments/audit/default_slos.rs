@@ -57,7 +57,7 @@ fn default_objectives(healthy: &GroupServiceLevel) -> Objectives {
 /// than the queue's `max_age` or become a dead letter. Each limit is raised, if necessary, to twice
 /// the value in the healthy run, so that the healthy system meets it with room to spare.
 pub(super) fn add_queues(slo: &mut Slo, layout: &ServiceGraph, healthy: &ServiceLevels) {
-    let specs = layout.parts.iter().filter_map(|service| service.spec.message_queue.as_ref());
+    let specs = layout.services.iter().filter_map(|service| service.spec.message_queue.as_ref());
     for (spec, queue) in specs.zip(&healthy.queues) {
         let Some(healthy_age) = queue.max_age else { continue };
         if slo.get(&queue.name).is_some() {

@@ -16,7 +16,7 @@ use crate::lab::Scenario;
 use crate::lab::scenario::build_simulation;
 use crate::lab::scenario::validate::RUN_MAX;
 use crate::lab::service_levels::RequestGroup;
-use crate::protocols::mesh::{PartSpec, ResolvedService, ServiceGraph};
+use crate::protocols::mesh::{HealthCheckSpec, ResolvedService, ServiceGraph, ServiceSpec};
 use crate::sim::Span;
 
 /// Target number of requests for the rarest request type or traffic source during a fault.
@@ -79,7 +79,7 @@ impl Schedule {
 
         // Let the autoscalers settle, and then measure the healthy system for at least
         // `WARM_UP_MIN`.
-        let slowest_settling = layout.parts.iter().map(settling_time).max().unwrap_or_default();
+        let slowest_settling = layout.services.iter().map(settling_time).max().unwrap_or_default();
         let settling = slowest_settling.min(MARGIN_MAX - WARM_UP_MIN);
         let warm_up = margin.max(WARM_UP_MIN + settling);
 
@@ -142,18 +142,18 @@ fn default_duration(layout: &ServiceGraph, timeout: Span) -> Span {
 }
 
 /// Returns the greatest `time` of any service other than a traffic source.
-fn max_over_services(layout: &ServiceGraph, time: fn(&PartSpec) -> Span) -> Span {
-    let services = layout.parts.iter().filter(|service| !service.is_outside());
+fn max_over_services(layout: &ServiceGraph, time: fn(&ServiceSpec) -> Span) -> Span {
+    let services = layout.services.iter().filter(|service| !service.is_outside());
     services.map(|service| time(&service.spec)).max().unwrap_or_default()
 }
 
 /// Returns the longest time that a service's automation needs to react to a fault, by ejecting,
 /// restarting or adding an instance, or that its messages may wait.
-fn reaction_time(spec: &PartSpec) -> Span {
+fn reaction_time(spec: &ServiceSpec) -> Span {
     let restart = spec.liveness.as_ref().map_or(Span::ZERO, |probe| {
         Span(probe.interval.0 * u64::from(probe.failure_threshold)) + probe.timeout + spec.startup
     });
-    let ejection = if spec.check.is_absent() { Span::ZERO } else { spec.check.within() };
+    let ejection = spec.health_check.as_ref().map_or(Span::ZERO, HealthCheckSpec::report_timeout);
     let backlog = spec.message_queue.as_ref().map_or(Span::ZERO, |queue| queue.max_age);
     ejection.max(restart).max(scaling_time(spec)).max(backlog)
 }
@@ -163,7 +163,7 @@ fn reaction_time(spec: &PartSpec) -> Span {
 /// from 2 to 8 instances takes two rounds.
 fn settling_time(service: &ResolvedService) -> Span {
     let Some(scale) = &service.spec.autoscale else { return Span::ZERO };
-    let instances_max = u64::from(service.spec.copies);
+    let instances_max = u64::from(service.spec.replicas);
     let mut instances = u64::from(service.min_instances);
     let mut rounds = 0;
     while instances < instances_max && rounds < SCALING_ROUNDS_MAX {
@@ -174,7 +174,7 @@ fn settling_time(service: &ResolvedService) -> Span {
 }
 
 /// Returns how long one round of autoscaling takes.
-fn scaling_time(spec: &PartSpec) -> Span {
+fn scaling_time(spec: &ServiceSpec) -> Span {
     spec.autoscale.as_ref().map_or(Span::ZERO, |scale| scale.interval + scale.delay + spec.startup)
 }
 

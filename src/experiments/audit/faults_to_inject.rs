@@ -60,7 +60,7 @@ impl Fault {
     /// nodes that model human operators.
     pub fn all(layout: &ServiceGraph, severity: Severity) -> Vec<Fault> {
         let mut faults = Vec::new();
-        for (index, service) in layout.parts.iter().enumerate() {
+        for (index, service) in layout.services.iter().enumerate() {
             let is_traffic_source = service.is_outside();
             let is_operator = service.spec.repairs.is_some();
             if is_traffic_source || is_operator {
@@ -86,10 +86,10 @@ impl Fault {
     /// Converts the fault to a scenario's `FaultSpec`. The target is given by name, so that it
     /// stays valid if a fix adds instances to other services.
     pub fn spec(self, layout: &ServiceGraph) -> FaultSpec {
-        let service = &layout.parts[self.service];
+        let service = &layout.services[self.service];
         // A replica loss targets only the first instance, such as `db.1`. The service's own name
         // targets all of its instances.
-        let is_one_of_several = self.kind == FaultKind::ReplicaLoss && service.spec.copies > 1;
+        let is_one_of_several = self.kind == FaultKind::ReplicaLoss && service.spec.replicas > 1;
         let name =
             if is_one_of_several { format!("{}.1", service.name) } else { service.name.clone() };
         let node = Target::Named(vec![name]);
@@ -105,5 +105,5 @@ impl Fault {
 
 /// Returns the default slowdown for a service: a delay that at least doubles its service time.
 fn default_slowdown(service: &ResolvedService) -> Span {
-    super::round_up(service.takes(Kind::default())).max(SLOWDOWN_MIN)
+    super::round_up(service.mean_service_time_of(Kind::default())).max(SLOWDOWN_MIN)
 }

@@ -40,12 +40,12 @@ pub(super) fn optional_edges_to(
     for stream in streams_in(layout, group) {
         let reachable_from = |from| reachable_services(layout, from, stream.kind, Follow::All);
         let is_reachable = reachable_from(stream.source);
-        for (caller, caller_service) in layout.parts.iter().enumerate() {
+        for (caller, caller_service) in layout.services.iter().enumerate() {
             if !is_reachable[caller] {
                 continue;
             }
             for dependency_index in called_dependencies(caller_service, stream.kind) {
-                let callee = caller_service.needs[dependency_index];
+                let callee = caller_service.dependencies[dependency_index];
                 let is_optional = caller_service.need(dependency_index).optional;
                 if is_optional && reachable_from(callee)[service] {
                     edges.push(Edge { caller, dependency_index });
@@ -66,12 +66,12 @@ pub(super) fn needs_service(layout: &ServiceGraph, group: RequestGroup, service:
 /// Iterates over the indices in `service.needs` of the dependencies that a request of type `kind`
 /// calls.
 fn called_dependencies(service: &ResolvedService, kind: Kind) -> impl Iterator<Item = usize> {
-    (0..service.needs.len()).filter(move |index| !service.times(*index, kind).is_never())
+    (0..service.dependencies.len()).filter(move |index| !service.times(*index, kind).is_never())
 }
 
 /// Returns, for each service, whether a request of `kind` to `from` reaches it.
 fn reachable_services(layout: &ServiceGraph, from: usize, kind: Kind, follow: Follow) -> Vec<bool> {
-    let mut is_reachable = vec![false; layout.parts.len()];
+    let mut is_reachable = vec![false; layout.services.len()];
     let mut to_visit = vec![from];
     while let Some(index) = to_visit.pop() {
         if is_reachable[index] {
@@ -79,10 +79,10 @@ fn reachable_services(layout: &ServiceGraph, from: usize, kind: Kind, follow: Fo
         }
         is_reachable[index] = true;
 
-        let service = &layout.parts[index];
+        let service = &layout.services[index];
         for dependency_index in called_dependencies(service, kind) {
             if matches!(follow, Follow::All) || !service.need(dependency_index).optional {
-                to_visit.push(service.needs[dependency_index]);
+                to_visit.push(service.dependencies[dependency_index]);
             }
         }
     }

@@ -11,7 +11,7 @@ use crate::lab::scenario::overrides;
 use crate::mechanisms::circuit_breaker::BreakerSpec;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::config_value_types::Named;
-use crate::protocols::mesh::{NeedSpec, PartSpec, ServiceGraph};
+use crate::protocols::mesh::{DependencySpec, ServiceGraph, ServiceSpec};
 use crate::sim::{Rate, Span};
 
 /// A dependency: the index of the calling service, and the position in its `depends_on`.
@@ -24,14 +24,15 @@ pub(crate) struct Edge {
 impl Edge {
     /// Iterates over the dependencies of all services, in file order.
     pub(super) fn all(layout: &ServiceGraph) -> impl Iterator<Item = Edge> {
-        layout.parts.iter().enumerate().flat_map(|(caller, service)| {
-            (0..service.needs.len()).map(move |dependency_index| Edge { caller, dependency_index })
+        layout.services.iter().enumerate().flat_map(|(caller, service)| {
+            (0..service.dependencies.len())
+                .map(move |dependency_index| Edge { caller, dependency_index })
         })
     }
 
     /// Returns the settings of this dependency, such as its timeout.
-    pub(super) fn spec_in(self, layout: &ServiceGraph) -> &NeedSpec {
-        layout.parts[self.caller].need(self.dependency_index)
+    pub(super) fn spec_in(self, layout: &ServiceGraph) -> &DependencySpec {
+        layout.services[self.caller].need(self.dependency_index)
     }
 }
 
@@ -74,14 +75,14 @@ pub(crate) enum Setting {
 }
 
 impl CallValue {
-    fn apply(self, dependency: &mut NeedSpec) {
+    fn apply(self, dependency: &mut DependencySpec) {
         match self {
             CallValue::Timeout(timeout) => dependency.timeout = timeout,
-            CallValue::Attempts(attempts) => dependency.tries = attempts,
+            CallValue::Attempts(attempts) => dependency.attempts = attempts,
             CallValue::RetryAllFailures => dependency.retry_on = None,
-            CallValue::RetryBudget(rate) => dependency.budget = Some(rate),
+            CallValue::RetryBudget(rate) => dependency.retry_budget = Some(rate),
             CallValue::Hedge(delay) => dependency.hedge = Some(delay),
-            CallValue::CircuitBreaker => dependency.breaker = Some(BreakerSpec::default()),
+            CallValue::CircuitBreaker => dependency.circuit_breaker = Some(BreakerSpec::default()),
             CallValue::Pool(size) => dependency.pool = size,
             CallValue::Optional => dependency.optional = true,
         }
@@ -102,10 +103,18 @@ impl CallValue {
 }
 
 impl ServiceValue {
-    fn apply(self, service: &mut PartSpec) {
+    fn apply(self, service: &mut ServiceSpec) {
         match self {
-            ServiceValue::CheckInterval(interval) => service.check.every = interval,
-            ServiceValue::ShallowCheck => service.check.clear_dependencies(),
+            ServiceValue::CheckInterval(interval) => {
+                if let Some(check) = &mut service.health_check {
+                    check.interval = interval;
+                }
+            }
+            ServiceValue::ShallowCheck => {
+                if let Some(check) = &mut service.health_check {
+                    check.depends_on.clear();
+                }
+            }
             ServiceValue::ShallowLiveness => {
                 if let Some(probe) = &mut service.liveness {
                     probe.depends_on.clear();
@@ -113,7 +122,7 @@ impl ServiceValue {
             }
             ServiceValue::Queue(length) => service.queue = length,
             ServiceValue::Workers(count) => service.workers = count,
-            ServiceValue::Replicas(count) => service.copies = count,
+            ServiceValue::Replicas(count) => service.replicas = count,
         }
     }
 
@@ -133,7 +142,7 @@ impl Setting {
     /// Changes the scenario. Returns `None` if the setting does not apply to it.
     fn apply(&self, scenario: &mut Scenario) -> Option<()> {
         let ProtocolSpec::Mesh(spec) = &mut scenario.protocol else { return None };
-        let Named(services) = &mut spec.parts;
+        let Named(services) = &mut spec.services;
         match *self {
             Setting::Suggested(ref text) => {
                 *scenario = overrides::set(scenario, text).ok()?;
@@ -141,7 +150,7 @@ impl Setting {
             }
             Setting::Call(edge, value) => {
                 let (_, caller) = &mut services[edge.caller];
-                let Named(dependencies) = &mut caller.needs;
+                let Named(dependencies) = &mut caller.depends_on;
                 let (_, dependency) = &mut dependencies[edge.dependency_index];
                 value.apply(dependency);
             }
@@ -151,7 +160,7 @@ impl Setting {
             }
         }
         // Recount the nodes, because the setting may have added a replica.
-        scenario.nodes = spec.parts.nodes();
+        scenario.nodes = spec.services.nodes();
         Some(())
     }
 
@@ -163,7 +172,7 @@ impl Setting {
     /// Formats the setting in the syntax of `--set`.
     pub fn text(&self, scenario: &Scenario) -> String {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return String::new() };
-        let Named(services) = &spec.parts;
+        let Named(services) = &spec.services;
         match *self {
             Setting::Suggested(ref text) => text.replace(" = ", "="),
             Setting::Service(index, value) => {
@@ -172,7 +181,7 @@ impl Setting {
             }
             Setting::Call(edge, value) => {
                 let (caller, caller_spec) = &services[edge.caller];
-                let callee = caller_spec.needs.names()[edge.dependency_index];
+                let callee = caller_spec.depends_on.names()[edge.dependency_index];
                 let assignment = value.text();
                 // Prefer the short form `web.db.timeout` to `web.depends_on.db.timeout`. Use it
                 // only if it applies this same setting. It may not if the dependency shares its
@@ -207,7 +216,7 @@ pub(super) fn repeated_calls(original: &ServiceGraph, changed: &ServiceGraph) ->
 
 /// Returns whether the new settings allow more attempts, change the hedging, or may retry a call
 /// that the old settings would have waited for or given up on.
-fn may_call_more_often(old: &NeedSpec, new: &NeedSpec) -> bool {
+fn may_call_more_often(old: &DependencySpec, new: &DependencySpec) -> bool {
     let retries_sooner = new.timeout < old.timeout || new.retry_on != old.retry_on;
-    new.tries > old.tries || new.hedge != old.hedge || (new.tries > 1 && retries_sooner)
+    new.attempts > old.attempts || new.hedge != old.hedge || (new.attempts > 1 && retries_sooner)
 }

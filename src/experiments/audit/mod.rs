@@ -39,7 +39,7 @@ pub(crate) use side_effects::SideEffect;
 
 use super::harness::trials::parallel_map;
 use crate::lab::Scenario;
-use crate::lab::replay::MOVES_MAX;
+use crate::lab::replay::REPLAY_STEPS_MAX;
 use crate::lab::scenario::PlannedFault;
 use crate::lab::scenario::slo::Slo;
 use crate::lab::service_levels::{
@@ -214,7 +214,7 @@ impl Audit {
         scenario.switches.retain(|switch| switch.at <= schedule.run_length());
 
         let estimated_events = schedule.estimated_events(events_per_second);
-        if estimated_events > MOVES_MAX {
+        if estimated_events > REPLAY_STEPS_MAX {
             return Err(AuditError::RunTooLong(estimated_events));
         }
         // Run the baseline with a full trace, from which the latency of each call is measured.
@@ -270,7 +270,7 @@ impl Audit {
     /// audit's fault window.
     pub fn with_fault(&self, graph: &Scenario, fault: Fault) -> Scenario {
         let layout = graph.service_graph().expect("only service graphs are audited");
-        let service = &layout.parts[fault.service].name;
+        let service = &layout.services[fault.service].name;
         let id = fault.kind.id();
         let planned = PlannedFault {
             id: id.to_owned(),
@@ -374,7 +374,7 @@ impl Audit {
         // found no fix, or only one that makes a dependency optional, also search for a fix that
         // adds a replica.
         let hangs_only_instance = fault.kind == FaultKind::Hang
-            && self.service_graph.parts[fault.service].min_instances == 1;
+            && self.service_graph.services[fault.service].min_instances == 1;
         if !hangs_only_instance || result.has_technical_fix() {
             return FixSearches { result, replica_fix: None, events };
         }
@@ -440,8 +440,8 @@ fn run_and_time_calls(
         }
     }
     let mut timer = CallTimer::default();
-    let is_finished =
-        run.advance(schedule.run_length(), MOVES_MAX, |record| timer.observe(layout, record));
+    let is_finished = run
+        .advance(schedule.run_length(), REPLAY_STEPS_MAX, |record| timer.observe(layout, record));
     is_finished.then(|| timer.finish())
 }
 

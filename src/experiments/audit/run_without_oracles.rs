@@ -1,7 +1,7 @@
 //! A simulation that records only service levels. It skips the oracles (property checkers), which
 //! would take much of the running time.
 
-use crate::lab::replay::MOVES_MAX;
+use crate::lab::replay::REPLAY_STEPS_MAX;
 use crate::lab::scenario::build_simulation;
 use crate::lab::service_levels::{Recorder, ServiceLevels};
 use crate::lab::{Driver, Scenario};
@@ -32,7 +32,7 @@ impl Simulation {
     /// Runs to the time `until`, or stops early at the limit on events for a replayable run.
     /// Returns whether it reached `until`.
     pub fn advance_to(&mut self, until: Span) -> bool {
-        self.advance(until, MOVES_MAX, |_| ())
+        self.advance(until, REPLAY_STEPS_MAX, |_| ())
     }
 
     /// Like `advance_to`, but stops at a total of `events_max` events, and passes each trace record
@@ -61,7 +61,7 @@ impl Simulation {
 
     /// Returns the number of events simulated so far.
     pub fn events(&self) -> u64 {
-        self.driver.position().moves
+        self.driver.position().steps
     }
 
     /// Returns the mean number of events per simulated second.

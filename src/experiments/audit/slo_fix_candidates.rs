@@ -21,7 +21,7 @@ use super::round_up;
 use crate::lab::Scenario;
 use crate::lab::scenario::{resolve_service_graph, suggested_overrides};
 use crate::protocols::ProtocolSpec;
-use crate::protocols::mesh::{Kind, NeedSpec, ResolvedService, ServiceGraph};
+use crate::protocols::mesh::{DependencySpec, Kind, ResolvedService, ServiceGraph};
 use crate::sim::{Rate, Span};
 
 /// A candidate fix: the settings that are changed together.
@@ -241,7 +241,7 @@ impl Candidates<'_> {
     /// failure.
     fn retries(&self, attempts: u16) -> Change {
         let mut change = self.set_on_callers(|_, dependency| {
-            (dependency.tries < attempts).then_some(CallValue::Attempts(attempts))
+            (dependency.attempts < attempts).then_some(CallValue::Attempts(attempts))
         });
         change.extend(self.set_on_callers(|_, dependency| {
             dependency.retry_on.is_some().then_some(CallValue::RetryAllFailures)
@@ -251,20 +251,20 @@ impl Candidates<'_> {
 
     fn retry_budgets(&self) -> Change {
         self.set_on_upstream_edges(|_, dependency| {
-            let is_unlimited = dependency.tries > 1 && dependency.budget.is_none();
+            let is_unlimited = dependency.attempts > 1 && dependency.retry_budget.is_none();
             is_unlimited.then_some(CallValue::RetryBudget(RETRY_BUDGET))
         })
     }
 
     fn no_retries(&self) -> Change {
         self.set_on_upstream_edges(|_, dependency| {
-            (dependency.tries > 1).then_some(CallValue::Attempts(1))
+            (dependency.attempts > 1).then_some(CallValue::Attempts(1))
         })
     }
 
     fn circuit_breakers(&self) -> Change {
         self.set_on_callers(|_, dependency| {
-            dependency.breaker.is_none().then_some(CallValue::CircuitBreaker)
+            dependency.circuit_breaker.is_none().then_some(CallValue::CircuitBreaker)
         })
     }
 
@@ -280,8 +280,8 @@ impl Candidates<'_> {
     }
 
     fn faster_health_check(&self) -> Change {
-        let check = &self.faulty_service().spec.check;
-        if check.is_absent() || check.every <= CHECK_INTERVAL {
+        let check = &self.faulty_service().spec.health_check;
+        if check.as_ref().is_none_or(|check| check.interval <= CHECK_INTERVAL) {
             return Vec::new();
         }
         vec![Setting::Service(self.fault.service, ServiceValue::CheckInterval(CHECK_INTERVAL))]
@@ -290,7 +290,8 @@ impl Candidates<'_> {
     /// Stops health checks and liveness probes from testing a service's dependencies.
     fn shallow_checks(&self) -> Change {
         let mut change = self.set_on_affected(|service| {
-            (!service.spec.check.dependencies().is_empty()).then_some(ServiceValue::ShallowCheck)
+            (!service.spec.effective_check().depends_on.is_empty())
+                .then_some(ServiceValue::ShallowCheck)
         });
         change.extend(self.set_on_affected(|service| {
             let is_deep = !service.spec.liveness.as_ref()?.depends_on.is_empty();
@@ -309,7 +310,7 @@ impl Candidates<'_> {
     /// default.
     fn larger_pools(&self, factor: u32) -> Change {
         self.set_on_upstream_edges(|_, dependency| {
-            (dependency.pool < NeedSpec::default().pool)
+            (dependency.pool < DependencySpec::default().pool)
                 .then_some(CallValue::Pool(dependency.pool * factor))
         })
     }
@@ -328,7 +329,7 @@ impl Candidates<'_> {
     fn make_optional(&self) -> Change {
         self.set_on_callers(|edge, dependency| {
             let caller = self.caller(edge);
-            let calls_another = (0..caller.needs.len())
+            let calls_another = (0..caller.dependencies.len())
                 .any(|index| index != edge.dependency_index && self.is_ever_called(caller, index));
             (calls_another && !dependency.optional && !caller.is_outside())
                 .then_some(CallValue::Optional)
@@ -344,18 +345,18 @@ impl Candidates<'_> {
     }
 
     fn faulty_service(&self) -> &ResolvedService {
-        &self.layout.parts[self.fault.service]
+        &self.layout.services[self.fault.service]
     }
 
     fn caller(&self, edge: Edge) -> &ResolvedService {
-        &self.layout.parts[edge.caller]
+        &self.layout.services[edge.caller]
     }
 
     fn callee(&self, edge: Edge) -> usize {
-        self.caller(edge).needs[edge.dependency_index]
+        self.caller(edge).dependencies[edge.dependency_index]
     }
 
-    fn dependency(&self, edge: Edge) -> &NeedSpec {
+    fn dependency(&self, edge: Edge) -> &DependencySpec {
         edge.spec_in(self.layout)
     }
 
@@ -366,7 +367,7 @@ impl Candidates<'_> {
 
     /// Returns whether `service` is the faulty service, or depends on it directly or indirectly.
     fn leads_to_fault(&self, service: usize) -> bool {
-        service == self.fault.service || self.layout.parts[service].reaches[self.fault.service]
+        service == self.fault.service || self.layout.services[service].reaches[self.fault.service]
     }
 
     /// Iterates over the dependencies (caller-to-callee edges) that lead to the faulty service,
@@ -381,7 +382,7 @@ impl Candidates<'_> {
     /// to leave one unchanged.
     fn set_on_upstream_edges(
         &self,
-        value: impl Fn(Edge, &NeedSpec) -> Option<CallValue>,
+        value: impl Fn(Edge, &DependencySpec) -> Option<CallValue>,
     ) -> Change {
         self.upstream_edges()
             .filter_map(|edge| Some(Setting::Call(edge, value(edge, self.dependency(edge))?)))
@@ -389,7 +390,7 @@ impl Candidates<'_> {
     }
 
     /// Like `set_on_upstream_edges`, but only for direct calls to the faulty service.
-    fn set_on_callers(&self, value: impl Fn(Edge, &NeedSpec) -> Option<CallValue>) -> Change {
+    fn set_on_callers(&self, value: impl Fn(Edge, &DependencySpec) -> Option<CallValue>) -> Change {
         self.upstream_edges()
             .filter(|edge| self.callee(*edge) == self.fault.service)
             .filter_map(|edge| Some(Setting::Call(edge, value(edge, self.dependency(edge))?)))
@@ -405,12 +406,12 @@ impl Candidates<'_> {
             .collect();
 
         let mut change = Vec::new();
-        for (index, service) in self.layout.parts.iter().enumerate() {
+        for (index, service) in self.layout.services.iter().enumerate() {
             if service.is_outside() || is_operator(service) {
                 continue;
             }
             let is_affected = self.leads_to_fault(index)
-                || self.faulty_service().needs.contains(&index)
+                || self.faulty_service().dependencies.contains(&index)
                 || fallbacks.contains(&&service.name);
             if is_affected && let Some(new_value) = value(service) {
                 change.push(Setting::Service(index, new_value));

@@ -16,7 +16,7 @@ fn audit(services: &str, rest: &str) -> Audit {
 
 fn fault(audit: &Audit, service: &str, id: &str) -> Fault {
     let is_it =
-        |it: &Fault| audit.service_graph.parts[it.service].name == service && it.kind.id() == id;
+        |it: &Fault| audit.service_graph.services[it.service].name == service && it.kind.id() == id;
     Fault::all(&audit.service_graph, Severity::default())
         .into_iter()
         .find(is_it)
@@ -59,7 +59,7 @@ fn only_a_replicated_service_has_a_row_for_losing_a_replica() {
     let layout = graph(SHOP, "").service_graph().expect("it is one");
     let faults = Fault::all(&layout, Severity::default());
     let losses = faults.iter().filter(|it| it.kind == FaultKind::ReplicaLoss);
-    assert_eq!(losses.map(|it| &*layout.parts[it.service].name).collect::<Vec<_>>(), ["web"]);
+    assert_eq!(losses.map(|it| &*layout.services[it.service].name).collect::<Vec<_>>(), ["web"]);
     assert_eq!(faults.len(), 4 * 4 + 1);
 }
 

@@ -13,8 +13,6 @@ use serde::Serialize;
 use super::seed_sweep::best_token;
 use super::verdict::Played;
 use super::{Cell, ExpectedOutcome, Judgement, Sweep, glyph};
-#[doc(hidden)]
-pub use crate::compat::types::experiments_matrix_results::*;
 use crate::faults::FAULTS;
 use crate::oracles::{State, display_names};
 
@@ -128,7 +126,7 @@ impl CellResult {
 
 impl SweepSummary {
     fn of(sweep: &Sweep, cell: &Cell) -> SweepSummary {
-        let example = sweep.telling.as_ref();
+        let example = sweep.representative_failure.as_ref();
         let (faults, faults_needed) = example.map(|example| example.faults).unzip();
         SweepSummary {
             seeds: sweep.seeds,

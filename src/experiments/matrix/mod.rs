@@ -23,10 +23,6 @@ pub use verdict::{Judgement, judge};
 
 use super::Trials;
 use super::harness::trials::parallel_map;
-#[doc(hidden)]
-pub use crate::compat::modules::experiments_matrix::*;
-#[doc(hidden)]
-pub use crate::compat::types::experiments_matrix::*;
 use crate::lab::scenario::builtin;
 use crate::lab::{Report, Scenario, read_scenario};
 use crate::oracles::State;

@@ -29,12 +29,12 @@ pub fn randomise(scenario: &Scenario, seed: u64) -> Scenario {
     // `cell.storm` is the number of random faults to add, and may be zero.
     let fault_mix = FaultMix {
         nodes: scenario.nodes,
-        led: scenario.protocol.has_leader(),
-        strikes: cell.storm,
+        has_leader: scenario.protocol.has_leader(),
+        fault_count: cell.storm,
         from: RANDOM_FAULTS_START,
         until: Span(scenario.until.0 * RANDOM_FAULT_TENTHS / 10),
         only: Some(cell.class.clone()),
-        liars: byzantine_candidates(scenario),
+        byzantine_nodes: byzantine_candidates(scenario),
         amnesia: false,
     };
     varied.faults.extend(random_faults(seed, &fault_mix));

@@ -12,8 +12,6 @@ use super::randomise_scenario::randomise;
 use super::shrink::shrink;
 use super::verdict::{Judgement, Played, expects_failure, judge_soon, play};
 use super::{Cell, ExpectedOutcome, SEED, token};
-#[doc(hidden)]
-pub use crate::compat::types::experiments_matrix_seed_sweep::*;
 use crate::experiments::Trials;
 use crate::lab::Scenario;
 use crate::oracles::State;
@@ -37,7 +35,7 @@ pub struct Sweep {
     pub properties: BTreeMap<&'static str, u64>,
     /// A representative failing run: an unexpected failure if there is one, otherwise the earliest
     /// expected one.
-    pub telling: Option<Counterexample>,
+    pub representative_failure: Option<Counterexample>,
 }
 
 /// One failing run, reported as an example after a scenario was run with many seeds.
@@ -135,7 +133,7 @@ impl Sweep {
             violated: count(State::Violated) as u64,
             stalled: count(State::Stalled) as u64,
             properties,
-            telling: counterexample(cell, variations),
+            representative_failure: counterexample(cell, variations),
         }
     }
 
@@ -155,7 +153,7 @@ impl Sweep {
     /// Returns the sweep's example of a failing run if the sweep's outcome is not what `cell`
     /// expects. Otherwise returns `None`.
     pub(super) fn unexpected_example(&self, cell: &Cell) -> Option<&Counterexample> {
-        if self.is_as_demanded(cell) { None } else { self.telling.as_ref() }
+        if self.is_as_demanded(cell) { None } else { self.representative_failure.as_ref() }
     }
 }
 
@@ -181,7 +179,7 @@ mod tests {
             violated: 10 - held,
             stalled: 0,
             properties: properties.iter().copied().collect(),
-            telling: None,
+            representative_failure: None,
         };
         let cells = cells().expect("they can be read");
         let named = |name| cells.iter().find(|cell| cell.name == name).expect("it is a cell");

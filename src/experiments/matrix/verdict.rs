@@ -66,9 +66,9 @@ impl Played {
             version: replay::VERSION,
             scenario: Source::of(scenario),
             seed: self.seed,
-            acts: Vec::new(),
-            reached: self.end.moves,
-            moves: self.end.moves,
+            commands: Vec::new(),
+            frontier_steps: self.end.steps,
+            position_steps: self.end.steps,
             clock: Instant(scenario.until.0),
             digest: self.digest,
             homework: None,
@@ -156,7 +156,7 @@ fn rank(verdict: &Verdict) -> Rank {
 fn affects_verdict(scenario: &Scenario, verdict: &Verdict) -> bool {
     // A breach of a safety invariant always counts. A stall or a failure that clients see counts if
     // the protocol guarantees the property, or if the scenario asks about it.
-    match verdict.grade {
+    match verdict.severity {
         Severity::Breach => true,
         Severity::Stall | Severity::Failure => {
             !NEVER_GUARANTEED.contains(&verdict.property)

@@ -28,11 +28,9 @@ use serde::Serialize;
 use super::Trials;
 use super::harness::request_counts::BadRequestCounts;
 use super::harness::trials::parallel_map;
-#[doc(hidden)]
-pub use crate::compat::types::experiments_remedies::*;
 use crate::faults::classes::overload;
 use crate::faults::{Class, FAULTS, Target, Variant};
-use crate::lab::scenario::{PlannedFault, ServiceSpec, builtin};
+use crate::lab::scenario::{CapacitySpec, PlannedFault, builtin};
 use crate::lab::session::request_log::Contract;
 use crate::lab::session::scenario_variant::name_of;
 use crate::lab::{Change, Report, Scenario, Trial, read_scenario};
@@ -209,8 +207,8 @@ impl Runs {
         let mut pilot = Trial::new(&base, trials.seed, TraceLevel::Nothing);
         pilot.run(Instant(INJECT_AT.0), |_, _| ControlFlow::Continue(()));
         let scene = pilot.world().scene();
-        let mut statuses = scene.nodes.iter().map(|node| &node.glance);
-        let has_leader = statuses.any(|status| status.role.leads());
+        let mut statuses = scene.nodes.iter().map(|node| &node.status);
+        let has_leader = statuses.any(|status| status.role.is_leading());
         let target = if has_leader { Target::Leader } else { Target::Node(Address::Node(1)) };
 
         // Overload runs give the nodes request queues, which have mechanism switches of their own.
@@ -472,7 +470,7 @@ impl Playing {
             None => self.end,
         };
         self.trial.run(stop_at, |record, signals| {
-            self.impact.hear(record, signals);
+            self.impact.observe(record, signals);
             self.history.observe(record);
             if let Some(request) = self.history.just_completed() {
                 self.losses.add(request, record.at, self.contract);
@@ -497,7 +495,7 @@ impl Playing {
         violated.retain(|verdict| verdict.state != State::Held || verdict.count > 0);
         Run {
             is_unsafe: violated.iter().any(is_about_safety),
-            stalled: violated.iter().any(|verdict| verdict.grade == Severity::Stall),
+            stalled: violated.iter().any(|verdict| verdict.severity == Severity::Stall),
             losses,
             impact_score: u64::from(self.impact.weight()),
             events: self.trial.world().events(),
@@ -534,7 +532,7 @@ fn with_fault(base: &Scenario, class: &Class, variant: usize, target: &Target) -
 
 /// Gives requests a service time, without which a node cannot be overloaded.
 fn with_queues(mut scenario: Scenario) -> Scenario {
-    scenario.service.get_or_insert(ServiceSpec { time: SERVICE_TIME, ..ServiceSpec::default() });
+    scenario.service.get_or_insert(CapacitySpec { time: SERVICE_TIME, ..CapacitySpec::default() });
     scenario
 }
 

@@ -202,8 +202,8 @@ impl LockObserver {
                 }
             }
             // Only the coordinator crashes, so there is no need to check the node.
-            EventKind::Life(ProcessState::Down) => self.crashed_at = Some(record.at),
-            EventKind::Life(ProcessState::Up) => self.restarted_at = Some(record.at),
+            EventKind::StateChanged(ProcessState::Down) => self.crashed_at = Some(record.at),
+            EventKind::StateChanged(ProcessState::Up) => self.restarted_at = Some(record.at),
             _ => {}
         }
     }

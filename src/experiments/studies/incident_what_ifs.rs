@@ -4,8 +4,6 @@
 //! An *incident* is a model of a real outage, and a *what-if* is a change that might have prevented
 //! or shortened it. A *figure* is a number measured in each run, such as the outage's duration.
 
-#[doc(hidden)]
-pub use crate::compat::types::experiments_studies_incident_what_ifs::*;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::harness::trials::parallel_map;
 use crate::experiments::{Experiment, Measured, Trials};

@@ -130,7 +130,7 @@ fn variants(entry: &Entry) -> Vec<(&'static str, ProtocolSpec)> {
             ]
         }
         ProtocolSpec::QuorumStore(spec) => {
-            let with_version_query = QuorumSpec { ask_first: true, ..spec.clone() };
+            let with_version_query = QuorumSpec { version_query: true, ..spec.clone() };
             vec![
                 ("as it is by default", ProtocolSpec::QuorumStore(spec)),
                 ("asks for versions first", ProtocolSpec::QuorumStore(with_version_query)),

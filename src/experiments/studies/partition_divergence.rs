@@ -162,7 +162,7 @@ fn track_writes(writes: &mut BTreeMap<u64, WriteStatus>, record: &Record) {
             writes.insert(*value, WriteStatus::default());
         }
         // A node stored a value. Nodes 1 to `MINORITY` form the minority side.
-        EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+        EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
             let Some(Address::Node(node)) = record.who else { return };
             let Some(write) = writes.get_mut(&stored.value) else { return };
             if node <= MINORITY {

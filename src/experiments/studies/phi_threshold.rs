@@ -218,7 +218,7 @@ impl SuspicionObserver {
             (EventKind::Noted(ProtocolEvent::Trusts(MONITORED)), Some(MONITOR)) => {
                 self.is_suspected = false;
             }
-            (EventKind::Life(ProcessState::Down), Some(MONITORED)) => {
+            (EventKind::StateChanged(ProcessState::Down), Some(MONITORED)) => {
                 self.crashed_at = Some(record.at);
             }
             _ => {}

@@ -232,7 +232,7 @@ impl Trial<'_> {
             network: Network::plain(cluster.latency.clone()),
             disk: DiskSpec {
                 sync: Latency::Fixed(cluster.write_latency),
-                mood: CrashDurability::Durable,
+                durability: CrashDurability::Durable,
             },
             service: Service::default(),
             seed,
@@ -302,7 +302,7 @@ impl Trial<'_> {
             let drop_responses = FaultPrimitive::Link {
                 from: NodeSelector::Only(with_short_logs),
                 to: NodeSelector::Only(vec![leader]),
-                fate: LinkImpairment::CUT,
+                impairment: LinkImpairment::CUT,
             };
             self.inject(self.now(), SHORT_LOGS, drop_responses);
         }

@@ -215,15 +215,18 @@ impl Storm {
             clients: (0..self.servers).map(|index| self.server(index)).collect(),
             topology: Topology::default(),
             network: Network::plain(Latency::Fixed(Span(1))),
-            disk: DiskSpec { sync: Latency::Fixed(Span::ZERO), mood: CrashDurability::Durable },
+            disk: DiskSpec {
+                sync: Latency::Fixed(Span::ZERO),
+                durability: CrashDurability::Durable,
+            },
             monitors: Vec::new(),
             // `call` is the service time per request. With `deadlines`, the service drops a request
             // that has waited for longer than `patience`.
             service: Service {
-                call: Span(MICROS_PER_SECOND / self.capacity),
-                room: QUEUE_CAPACITY,
+                request_time: Span(MICROS_PER_SECOND / self.capacity),
+                queue_capacity: QUEUE_CAPACITY,
                 deadlines: self.policy == Policy::CancelAndRetry,
-                patience: self.timeout,
+                client_timeout: self.timeout,
                 ..Service::default()
             },
             seed,
@@ -259,7 +262,7 @@ impl Server {
         self.latest_request.serial += 1;
         out.call(Address::Node(1), self.latest_request, Op::Read { key: 1 });
         let serial = self.latest_request.serial;
-        out.arm(ClientTimer::Patience { serial }, self.timeout..=self.timeout);
+        out.arm(ClientTimer::AttemptTimeout { serial }, self.timeout..=self.timeout);
     }
 
     fn request_if_idle(&mut self, out: &mut ClientOutbox) {
@@ -292,7 +295,7 @@ impl Client for Server {
     fn step(&mut self, event: ClientEvent, out: &mut ClientOutbox) {
         match event {
             ClientEvent::Timeout(ClientTimer::Next) => self.request_if_idle(out),
-            ClientEvent::Timeout(ClientTimer::Patience { serial })
+            ClientEvent::Timeout(ClientTimer::AttemptTimeout { serial })
                 if self.is_waiting && serial == self.latest_request.serial =>
             {
                 self.on_timeout(out);
@@ -305,7 +308,7 @@ impl Client for Server {
             ClientEvent::Answer { call, .. } if self.is_waiting && call == self.latest_request => {
                 self.is_waiting = false;
                 self.is_unavailable = false;
-                out.disarm(ClientTimer::Patience { serial: call.serial });
+                out.disarm(ClientTimer::AttemptTimeout { serial: call.serial });
                 out.arm(ClientTimer::Next, self.refresh_interval..=self.refresh_interval);
             }
             _ => {}

@@ -242,7 +242,10 @@ impl Epidemic {
             monitors: Vec::new(),
             topology: Topology::default(),
             network: Network::plain(Latency::Fixed(LATENCY)),
-            disk: DiskSpec { sync: Latency::Fixed(Span::ZERO), mood: CrashDurability::Durable },
+            disk: DiskSpec {
+                sync: Latency::Fixed(Span::ZERO),
+                durability: CrashDurability::Durable,
+            },
             service: Service::default(),
             seed,
         };
@@ -263,7 +266,7 @@ impl Epidemic {
         let mut tally = Tally { unreached: 0, sent: 0, last_cycle: 0 };
         for number in 1..=self.sites {
             let site = world.state(Address::Node(number));
-            let rumours_sent = site.told;
+            let rumours_sent = site.rumours_sent;
             tally.sent += rumours_sent;
             match site.items.get(&KEY) {
                 Some(item) => {

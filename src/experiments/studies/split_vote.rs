@@ -166,7 +166,10 @@ impl Election {
             monitors: Vec::new(),
             topology: Topology::default(),
             network: Network::plain(Latency::Uniform(duration(latency_min), duration(latency_max))),
-            disk: DiskSpec { sync: Latency::Fixed(Span::ZERO), mood: CrashDurability::Durable },
+            disk: DiskSpec {
+                sync: Latency::Fixed(Span::ZERO),
+                durability: CrashDurability::Durable,
+            },
             service: Service::default(),
             seed,
         };

@@ -186,7 +186,10 @@ impl Group {
             monitors: Vec::new(),
             topology: Topology::default(),
             network,
-            disk: DiskSpec { sync: Latency::Fixed(Span::ZERO), mood: CrashDurability::Durable },
+            disk: DiskSpec {
+                sync: Latency::Fixed(Span::ZERO),
+                durability: CrashDurability::Durable,
+            },
             service: Service::default(),
             seed,
         };

@@ -82,8 +82,8 @@ fn plan_beyond_bound(cluster: &Cluster, class: &Class) -> Plan {
                  the load and on how clients retry.",
             );
         }
-        "byzantine" => (cluster.bound(nodes).liars, "Byzantine node"),
-        _ => (cluster.bound(nodes).down, "faulty node"),
+        "byzantine" => (cluster.bound(nodes).byzantine, "Byzantine node"),
+        _ => (cluster.bound(nodes).crashed, "faulty node"),
     };
     // The protocol tolerates faults on all nodes but one, so exceeding the bound would leave no
     // correct node to judge.

@@ -7,7 +7,7 @@
 use super::attacks::Attack;
 use crate::faults::Class;
 use crate::faults::classes::{correlated, overload};
-use crate::lab::scenario::{Mechanism, ServiceSpec};
+use crate::lab::scenario::{CapacitySpec, Mechanism};
 use crate::lab::{Scenario, read_scenario};
 use crate::protocols::common::fault_bounds::Bound;
 use crate::protocols::{
@@ -195,7 +195,7 @@ impl Cluster {
         // A Byzantine fault-tolerant cluster normally has one node per zone, so a zone failure
         // would be the same as a crash. Use seven nodes instead, the fewest that tolerate two
         // faults.
-        let is_byzantine_tolerant = self.bound(self.nodes).liars > 0;
+        let is_byzantine_tolerant = self.bound(self.nodes).byzantine > 0;
         if class.name == correlated::CORRELATED.name && is_byzantine_tolerant {
             7
         } else {
@@ -227,7 +227,7 @@ impl Cluster {
         // A node can be overloaded only if requests take time to serve. Start every protocol at the
         // same request rate, so that all face the same surge.
         if class.name == overload::OVERLOAD.name {
-            scenario.service = Some(ServiceSpec { time: Span::millis(10), ..Default::default() });
+            scenario.service = Some(CapacitySpec { time: Span::millis(10), ..Default::default() });
             scenario.mechanisms.push(Mechanism::RetryBudget);
             if let WorkloadSpec::Register(workload) = &mut scenario.workload {
                 workload.rate_per_second = BASE_RATE;

@@ -152,7 +152,7 @@ impl Observations {
 fn run_until_violation(scenario: &Scenario, seed: u64, service: Service) -> Session {
     let mut session = Session::new(scenario.clone(), seed);
     while session.clock().0 < END.0 {
-        if session.panel().active_findings().any(|finding| is_claimed_safety(service, finding)) {
+        if session.oracles().active_findings().any(|finding| is_claimed_safety(service, finding)) {
             break;
         }
         session.advance_to(session.clock() + SLICE, u64::MAX);

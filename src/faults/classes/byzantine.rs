@@ -38,11 +38,11 @@ pub const EQUIVOCATE: Variant = Variant {
     summary: "The node runs as two copies with one identity and sends conflicting messages to two \
               groups.",
     lost: LOST,
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Nothing within either group. The conflict shows only when signed messages from both \
                groups are compared.",
     heals: HEAL_TEXT,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| FaultSpec::Equivocate { nodes: target.clone(), second: None },
 };
@@ -55,12 +55,12 @@ pub const CONTRARY: Variant = Variant {
     summary: "The node inverts its votes and acks for some peers and replies correctly to the \
               rest.",
     lost: LOST,
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Votes and replies that no correct node in its state would send.",
     heals: HEAL_TEXT,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
-    make: |target, _| lie(target, LieKind::Contrary),
+    make: |target, _| lie(target, LieKind::Opposite),
 };
 
 /// The node sends fabricated values.
@@ -69,10 +69,10 @@ pub const FALSE_VALUE: Variant = Variant {
     name: "false values",
     summary: "The node sends fabricated values to peers and clients.",
     lost: LOST,
-    kept: INTACT,
+    preserves: INTACT,
     observed: "A value that no client wrote. If requests are signed, signature checks detect it.",
     heals: HEAL_TEXT,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| lie(target, LieKind::Value),
 };
@@ -84,10 +84,10 @@ pub const DENIAL: Variant = Variant {
     summary: "The node misreports its own history: it votes twice, acknowledges data that it \
               discarded, or claims an empty log.",
     lost: LOST,
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Nothing, until another node relies on its vote or ack.",
     heals: HEAL_TEXT,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| lie(target, LieKind::Denial),
 };
@@ -98,10 +98,10 @@ pub const WITHHOLD: Variant = Variant {
     name: "withholding",
     summary: "The node deliberately sends nothing to some peers and behaves correctly to the rest.",
     lost: "Every message from it to those nodes.",
-    kept: "Its messages to all other nodes are correct.",
+    preserves: "Its messages to all other nodes are correct.",
     observed: "It looks crashed to some peers and healthy to the rest.",
     heals: HEAL_TEXT,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| FaultSpec::Withhold { nodes: target.clone(), from: None },
 };
@@ -112,16 +112,16 @@ pub const REPLAY: Variant = Variant {
     name: "replay",
     summary: "The node occasionally resends old messages.",
     lost: "Nothing: old messages are sent in addition to the new ones.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Messages from old terms, views and ballots, correctly signed.",
     heals: HEAL_TEXT,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| FaultSpec::Replay { nodes: target.clone(), rate: REPLAYS },
 };
 
 fn lie(target: &Target, lie_kind: LieKind) -> FaultSpec {
-    FaultSpec::Lie { nodes: target.clone(), says: lie_kind, to: None }
+    FaultSpec::Lie { nodes: target.clone(), kind: lie_kind, to: None }
 }
 
 fn plan(nodes: &Target, lie: Lie) -> Plan {
@@ -141,10 +141,10 @@ pub(crate) fn equivocate(nodes: &Target, second: Option<&Target>) -> Plan {
 pub(crate) fn alter_messages(nodes: &Target, lie_kind: LieKind, to: Option<&Target>) -> Plan {
     // By default, half of the peers receive inverted replies. Other lies go to all (`None`).
     let to = match lie_kind {
-        LieKind::Contrary => Some(target_peers(to)),
+        LieKind::Opposite => Some(target_peers(to)),
         LieKind::Value | LieKind::Denial => to.map(node_selector),
     };
-    plan(nodes, Lie::Tell { says: lie_kind, to })
+    plan(nodes, Lie::Forge { kind: lie_kind, to })
 }
 
 pub(crate) fn withhold(nodes: &Target, from: Option<&Target>) -> Plan {

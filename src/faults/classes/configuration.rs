@@ -35,10 +35,10 @@ pub const DROP_PEERS: Variant = Variant {
     name: "drop peers",
     summary: "The node's peer list is wrong: it neither sends to nor accepts from other nodes.",
     lost: "Every message between it and other nodes. Clients still reach it.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Its peers receive nothing from it. Clients can reach it, but it knows of no leader.",
     heals: "When the change is rolled back.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| fault_spec(target, Change::DropPeers),
 };
@@ -49,10 +49,10 @@ pub const NO_SYNC: Variant = Variant {
     name: "no sync",
     summary: "The node no longer calls fsync, so its writes reach the disk seconds later.",
     lost: "Nothing yet. A power loss discards seconds of acknowledged writes and votes.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Only that the node got faster: the fault is latent until the power fails.",
     heals: "When the change is rolled back. Buffered writes are flushed soon after.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: "T. S. Pillai et al., All file systems are not created equal, OSDI 2014",
     make: |target, _| fault_spec(target, Change::NoSync),
 };
@@ -63,10 +63,10 @@ pub const SLOW_TIMERS: Variant = Variant {
     name: "slow timers",
     summary: "The node's heartbeat intervals, timeouts and retry delays are many times too long.",
     lost: "Timely heartbeats, and the node's own ability to detect failures quickly.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "A healthy leader that is repeatedly replaced, or a follower that is slow to react.",
     heals: "When the change is rolled back, starting with the next timer.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| fault_spec(target, Change::SlowTimers(TIMERS_FACTOR)),
 };
@@ -77,10 +77,10 @@ pub const BAD_VERSION: Variant = Variant {
     name: "bad version",
     summary: "The node is upgraded to a release that crashes on any input.",
     lost: "Its memory, repeatedly: it restarts and crashes on the next input.",
-    kept: "Its disk.",
+    preserves: "Its disk.",
     observed: "A crash loop.",
     heals: "When the change is rolled back, the node restarts and stays up.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| fault_spec(target, Change::BadVersion),
 };
@@ -92,12 +92,12 @@ pub const MIXED: Variant = Variant {
     summary: "One protocol setting differs between this node and the rest, as in an unfinished \
               migration.",
     lost: "Any guarantee that requires the setting on every node.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Nothing, until the missing mechanism is needed.",
     heals: "When the change is rolled back, all nodes have the same settings again.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
-    make: |target, _| FaultSpec::OwnSetting { nodes: target.clone(), switch: None, on: None },
+    make: |target, _| FaultSpec::DivergentSetting { nodes: target.clone(), switch: None, on: None },
 };
 
 /// Returns a one-line description of a fault that gives an on/off protocol setting a different
@@ -113,7 +113,7 @@ pub(crate) fn own_setting_label(nodes: &Target, switch: Option<&str>, on: Option
 }
 
 pub(crate) fn own_setting_plan(nodes: &Target, switch: Option<String>, on: Option<bool>) -> Plan {
-    plan_on(nodes, vec![FaultPrimitive::Turn { node: node_selector(nodes), switch, on }])
+    plan_on(nodes, vec![FaultPrimitive::OverrideSwitch { node: node_selector(nodes), switch, on }])
 }
 
 fn fault_spec(target: &Target, change: Change) -> FaultSpec {

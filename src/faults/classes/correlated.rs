@@ -29,10 +29,10 @@ pub const RACK: Variant = Variant {
     name: "rack",
     summary: "The selected node's rack loses power: every node in it crashes at once.",
     lost: "Their memory, and every write that was not yet fsynced.",
-    kept: "Every fsynced write, and every node outside the failure domain.",
+    preserves: "Every fsynced write, and every node outside the failure domain.",
     observed: "Several nodes crash at the same instant.",
     heals: "When you heal it, power returns and they restart from their disks.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| fault_spec(target, Domain::Rack, Effect::PowerLoss),
 };
@@ -52,7 +52,7 @@ pub const REGION: Variant = Variant {
     name: "region",
     summary: "The selected node's region is partitioned from the others. No node crashes.",
     lost: "Every message between the region and the rest.",
-    kept: "Every node with its state, and the links within the region.",
+    preserves: "Every node with its state, and the links within the region.",
     observed: "To each side, the other side looks crashed.",
     heals: "When you heal it. Messages dropped in the meantime are not recovered.",
     make: |target, _| fault_spec(target, Domain::Region, Effect::CutOff),
@@ -65,7 +65,7 @@ pub const VERSION: Variant = Variant {
     name: "version",
     summary: "Every node that runs the selected node's software version crashes on any input.",
     lost: "Their memory, repeatedly: they restart and crash on the next input.",
-    kept: "Their disks, and every node that runs another version.",
+    preserves: "Their disks, and every node that runs another version.",
     observed: "Crash loops that follow the software version, not the rack or zone.",
     heals: "When you heal it, the bug is fixed: they restart and stay up.",
     make: |target, _| fault_spec(target, Domain::Version, Effect::Poison),
@@ -103,7 +103,7 @@ pub(crate) fn label(
     member: Option<&Target>,
     effect: Effect,
 ) -> String {
-    let kind = domain.word();
+    let kind = domain.name();
     let target = match (name, member) {
         (Some(name), _) => format!("{kind} {name}"),
         (None, Some(member)) if falls_back_to_leader(member) => {
@@ -158,7 +158,7 @@ fn select_domain(name: Option<&str>, member: Option<&Target>) -> Of {
 fn power_loss(nodes: NodeSelector, durability: CrashDurability) -> Vec<FaultPrimitive> {
     let mut primitives = Vec::new();
     if durability != CrashDurability::Durable {
-        primitives.push(FaultPrimitive::Disk { node: nodes.clone(), mood: durability });
+        primitives.push(FaultPrimitive::Disk { node: nodes.clone(), durability });
     }
     primitives.push(FaultPrimitive::Power { node: nodes, to: ProcessState::Down });
     primitives

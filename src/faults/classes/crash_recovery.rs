@@ -33,10 +33,10 @@ pub const DISK_KEPT: Variant = Variant {
     name: "disk kept",
     summary: "The process crashes and restarts. Unless its disk is faulty, no write is lost.",
     lost: LOST_ON_CRASH,
-    kept: "Every write, synced or not.",
+    preserves: "Every write, synced or not.",
     observed: SILENCE_THEN_RESTART,
     heals: BY_ITSELF,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CRISTIAN_CITATION,
     make: |target, _| crash_recovery_spec(target, CrashDurability::Durable),
 };
@@ -47,10 +47,10 @@ pub const UNSYNCED_LOST: Variant = Variant {
     name: "unsynced lost",
     summary: "The machine loses power and restarts. Writes that were not fsynced are lost.",
     lost: "Its memory, and every write that was not yet fsynced.",
-    kept: "Every fsynced write. A node that fsyncs before it acknowledges violates no guarantee.",
+    preserves: "Every fsynced write. A node that fsyncs before it acknowledges violates no guarantee.",
     observed: SILENCE_THEN_RESTART,
     heals: BY_ITSELF,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: "T. S. Pillai et al., All file systems are not created equal, OSDI 2014",
     make: |target, _| crash_recovery_spec(target, CrashDurability::UnsyncedLost),
 };
@@ -61,11 +61,11 @@ pub const WIPED: Variant = Variant {
     name: "disk wiped",
     summary: "The node restarts with the same identity and an empty disk.",
     lost: "All of its state, including its votes and acknowledged writes.",
-    kept: "Only its identity.",
+    preserves: "Only its identity.",
     observed: "A member with no history, although its peers rely on that history. No omission \
                fault can produce this.",
     heals: "The node restarts automatically, but the lost state is not restored.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CRISTIAN_CITATION,
     make: |target, _| crash_recovery_spec(target, CrashDurability::Wiped),
 };
@@ -77,10 +77,10 @@ pub const FORGETFUL: Variant = Variant {
     name: "forgetful disk",
     summary: "The disk confirms fsyncs without making the data durable. The next crash exposes it.",
     lost: "Nothing yet. The next crash loses writes that the disk had confirmed.",
-    kept: "Everything, as long as the node doesn't crash.",
+    preserves: "Everything, as long as the node doesn't crash.",
     observed: "Nothing: the fault is latent, and reads and fsyncs succeed.",
     heals: "When you heal it, the disk is reliable from then on.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on dormancy",
     make: |target, _| FaultSpec::ForgetfulDisk {
         node: target.clone(),
@@ -95,10 +95,10 @@ pub const FULL_DISK: Variant = Variant {
     summary: "The disk is full: the process crashes at its next write, restarts, and crashes \
               again.",
     lost: LOST_ON_CRASH,
-    kept: "Every write already on the disk.",
+    preserves: "Every write already on the disk.",
     observed: "A crash loop. Unlike a disk stall, it triggers failover quickly.",
     heals: "When you heal it, space is freed and the node restarts.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: "A. Rebello et al., Can applications recover from fsync failures?, USENIX ATC 2020",
     make: |target, _| FaultSpec::FullDisk { node: target.clone() },
 };
@@ -116,7 +116,7 @@ pub(crate) fn plan(node: &Target, disk: CrashDurability, down: Span) -> Plan {
         primitives.push(set_durability(node, disk));
     }
     primitives.push(crash(node));
-    Plan { holds_for: Some(down), ..plan_on(node, primitives) }
+    Plan { duration: Some(down), ..plan_on(node, primitives) }
 }
 
 /// Plans a fault in which the next crash loses writes that the disk had confirmed. `UnsyncedLost`
@@ -132,5 +132,5 @@ pub(crate) fn plan_lost_writes(node: &Target, durability: CrashDurability) -> Pl
 }
 
 fn set_durability(node: &Target, durability: CrashDurability) -> FaultPrimitive {
-    FaultPrimitive::Disk { node: node_selector(node), mood: durability }
+    FaultPrimitive::Disk { node: node_selector(node), durability }
 }

@@ -19,12 +19,12 @@ pub const HALTING: Variant = Variant {
     name: "crash-stop",
     summary: "The node halts permanently: it processes, sends and answers nothing.",
     lost: "Its memory, its message queue, and outgoing messages that were waiting for fsync.",
-    kept: "Its disk, which is inaccessible while the node is down.",
+    preserves: "Its disk, which is inaccessible while the node is down.",
     observed: "Silence. With unbounded delays, a crashed node is indistinguishable from a slow, \
                paused or partitioned one.",
     heals: "Never by itself. If you heal it, it restarts from its disk, which makes it \
             crash-recovery.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::CrashStop { node: target.clone() },
 };

@@ -51,11 +51,11 @@ pub const NODE: Variant = Variant {
     name: "gray node",
     summary: "The node drops or delays some client requests. Everything else works.",
     lost: "Some client requests, or latency.",
-    kept: "Its health check, its messages to other nodes, its state, its disk, and all other \
+    preserves: "Its health check, its messages to other nodes, its state, its disk, and all other \
            requests.",
     observed: OBSERVED_HEALTHY,
     heals: "When you heal it. Dropped requests are not recovered.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| FaultSpec::Gray { node: target.clone(), rate: RATE, delay: None },
 };
@@ -67,11 +67,11 @@ pub const LEAK: Variant = Variant {
     summary: "The node leaks memory: no symptoms at first, then slow and dropped requests, then a \
               crash.",
     lost: "Nothing at first, then latency, then requests, and finally the whole node.",
-    kept: "Its health check until the end, and its disk after that.",
+    preserves: "Its health check until the end, and its disk after that.",
     observed: "A latent fault, then a gray failure, then a crash. The health check detects only \
                the crash.",
     heals: "When you heal it, the node restarts from its disk.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| FaultSpec::Leak {
         node: target.clone(),
@@ -87,10 +87,10 @@ pub const LINK: Variant = Variant {
     name: "gray link",
     summary: "The links between clients and the node drop some messages. All other links work.",
     lost: "Some requests and some responses.",
-    kept: "The node, its links to other nodes, and its health check, which keeps passing.",
+    preserves: "The node, its links to other nodes, and its health check, which keeps passing.",
     observed: OBSERVED_HEALTHY,
     heals: "When you heal it. Lost messages are not recovered.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| FaultSpec::GrayLink { node: target.clone(), rate: LINK_RATE },
 };
@@ -108,10 +108,10 @@ pub const STALE: Variant = Variant {
     name: "stale answers",
     summary: "The node serves stale values for some keys, like a cache that is never invalidated.",
     lost: "Every newer write to those keys, for clients that read from this node.",
-    kept: BAD_READ_INTACT,
+    preserves: BAD_READ_INTACT,
     observed: BAD_READ_SYMPTOMS,
     heals: "When you heal it, the node serves current values again.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| FaultSpec::GrayContent {
         node: target.clone(),
@@ -126,10 +126,10 @@ pub const WRONG: Variant = Variant {
     name: "wrong answers",
     summary: "The node serves values that no client wrote for some keys.",
     lost: "The values of those keys, for clients that read from this node.",
-    kept: BAD_READ_INTACT,
+    preserves: BAD_READ_INTACT,
     observed: BAD_READ_SYMPTOMS,
     heals: "When you heal it, the node serves correct values again.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| FaultSpec::GrayContent {
         node: target.clone(),
@@ -178,7 +178,7 @@ pub(crate) fn plan_memory_leak(
 
     // The first step has no effect, except to choose the node that the later ones apply to.
     let choose_node = drop_requests(node, Rate::NEVER);
-    Plan { then: later_steps, ..plan_on(node, vec![choose_node]) }
+    Plan { follow_ups: later_steps, ..plan_on(node, vec![choose_node]) }
 }
 
 pub(crate) fn plan_bad_reads(node: &Target, keys: Rate, content: Content) -> Plan {
@@ -190,13 +190,10 @@ pub(crate) fn plan_client_loss(node: &Target, loss: Rate) -> Plan {
     let lose_requests = FaultPrimitive::Link {
         from: NodeSelector::Clients,
         to: node_selector(node),
-        fate: impairment.clone(),
+        impairment: impairment.clone(),
     };
-    let lose_responses = FaultPrimitive::Link {
-        from: node_selector(node),
-        to: NodeSelector::Clients,
-        fate: impairment,
-    };
+    let lose_responses =
+        FaultPrimitive::Link { from: node_selector(node), to: NodeSelector::Clients, impairment };
     plan_on(node, vec![lose_requests, lose_responses])
 }
 

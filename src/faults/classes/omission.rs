@@ -28,10 +28,10 @@ pub const SEND: Variant = Variant {
     name: "send omission",
     summary: "Some of the messages that the node sends never reach the network.",
     lost: "Some of its outgoing messages, including responses to clients.",
-    kept: "Its state, its disk, and everything that it receives.",
+    preserves: "Its state, its disk, and everything that it receives.",
     observed: "Missing messages. The node itself sees only that its requests time out.",
     heals: "When you heal it. Lost messages are not recovered.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| FaultSpec::SendOmission { node: target.clone(), rate: RATE },
 };
@@ -42,10 +42,10 @@ pub const RECEIVE: Variant = Variant {
     name: "receive omission",
     summary: "The node drops some incoming messages, as with a full socket buffer.",
     lost: "Some of its incoming messages, including client requests.",
-    kept: "Its state, its disk, and everything that it sends.",
+    preserves: "Its state, its disk, and everything that it sends.",
     observed: "A node that sends messages but does not react to some that it is sent.",
     heals: "When you heal it. Lost messages are not recovered.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CITATION,
     make: |target, _| FaultSpec::ReceiveOmission { node: target.clone(), rate: RATE },
 };
@@ -56,10 +56,10 @@ pub const CHANNEL: Variant = Variant {
     name: "channel omission",
     summary: "One direction of one link drops some messages (a fair-loss channel).",
     lost: "Some of the messages in that direction.",
-    kept: "Both nodes, the other direction, and every other link.",
+    preserves: "Both nodes, the other direction, and every other link.",
     observed: "One of the two nodes may suspect the other. To all other nodes, both look healthy.",
     heals: "When you heal it. Lost messages are not recovered.",
-    takes: &[TargetKind::Link],
+    target_kinds: &[TargetKind::Link],
     source: CITATION,
     make: |target, nodes| FaultSpec::ChannelOmission {
         from: target.clone(),
@@ -77,7 +77,7 @@ pub(super) fn default_receiver(target: &Target, nodes: u16) -> Target {
 }
 
 pub(crate) fn plan(node: &Target, direction: Direction, rate: Rate) -> Plan {
-    plan_on(node, vec![FaultPrimitive::Omit { node: node_selector(node), way: direction, rate }])
+    plan_on(node, vec![FaultPrimitive::Omit { node: node_selector(node), direction, rate }])
 }
 
 pub(crate) fn plan_link_loss(from: &Target, to: &Target, loss: Rate) -> Plan {

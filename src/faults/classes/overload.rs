@@ -30,11 +30,11 @@ pub const SURGE: Variant = Variant {
     name: "surge",
     summary: "All clients send requests at many times their usual rate.",
     lost: "Requests that find the queue full, and the latency of those that wait in it.",
-    kept: "Every node, every disk and every link. Clients still send their usual requests.",
+    preserves: "Every node, every disk and every link. Clients still send their usual requests.",
     observed: "Slow responses and timeouts, as from a slow cluster.",
     heals: "When you heal it, the load returns to normal. Whether the queues drain depends on how \
             often clients retry.",
-    takes: &[TargetKind::Clients],
+    target_kinds: &[TargetKind::Clients],
     source: CITATION,
     make: |_, _| FaultSpec::Surge { factor: FACTOR },
 };
@@ -46,10 +46,10 @@ pub const BURSTS: Variant = Variant {
     summary: "Many requests arrive at the same instant, as after a cache is lost or a link \
               recovers.",
     lost: "Requests that find the queue full.",
-    kept: "Every node, every disk and every link, and the load before and after.",
+    preserves: "Every node, every disk and every link, and the load before and after.",
     observed: "A latency spike, or a metastable failure if retries sustain the overload.",
     heals: "The burst itself is over at once.",
-    takes: &[TargetKind::Clients],
+    target_kinds: &[TargetKind::Clients],
     source: CITATION,
     make: |_, _| FaultSpec::Burst { calls: BURST },
 };
@@ -62,5 +62,5 @@ pub(crate) fn surge(factor: u32) -> Plan {
 pub(crate) fn burst(requests: u32) -> Plan {
     let burst = FaultPrimitive::Burst { client: NodeSelector::Clients, calls: requests };
     // A burst is instantaneous, so the fault heals after the shortest possible time, 1 µs.
-    Plan { holds_for: Some(Span(1)), ..plan_at(StartCondition::NOW, vec![burst]) }
+    Plan { duration: Some(Span(1)), ..plan_at(StartCondition::NOW, vec![burst]) }
 }

@@ -25,10 +25,10 @@ pub const COMPLETE: Variant = Variant {
     name: "complete partition",
     summary: "No message passes between the two sides, in either direction.",
     lost: "Every message between the sides.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "To each side, the other side looks crashed.",
     heals: HEAL_TEXT,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: "S. Gilbert and N. Lynch, Brewer's conjecture, SIGACT News 33(2), 2002",
     make: |target, _| fault_spec(target, Cut::Complete),
 };
@@ -39,10 +39,10 @@ pub const PARTIAL: Variant = Variant {
     name: "partial partition",
     summary: "The two sides can't reach each other, but both still reach one bridge node.",
     lost: "Every message between the sides, except to and from the bridge.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Nodes disagree on which peers are up, and each is right about its own links.",
     heals: HEAL_TEXT,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: "A. Alquraan et al., An analysis of network-partitioning failures, OSDI 2018",
     make: |target, _| fault_spec(target, Cut::Partial),
 };
@@ -53,11 +53,11 @@ pub const CANNOT_SEND: Variant = Variant {
     name: "one-way, cannot send",
     summary: "Messages from the isolated side are dropped. Messages to it arrive.",
     lost: "Every message from the isolated side to the others.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "To the others it looks crashed. It receives their messages, but its own requests \
                time out.",
     heals: HEAL_TEXT,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: "A. Alquraan et al., An analysis of network-partitioning failures, OSDI 2018",
     make: |target, _| fault_spec(target, Cut::CannotSend),
 };
@@ -68,11 +68,11 @@ pub const CANNOT_RECEIVE: Variant = Variant {
     name: "one-way, cannot receive",
     summary: "Messages to the isolated side are dropped. Messages from it arrive.",
     lost: "Every message from the others to the isolated side.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "The others still receive its heartbeats, so an isolated leader keeps its followers \
                but commits nothing.",
     heals: HEAL_TEXT,
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: "A. Alquraan et al., An analysis of network-partitioning failures, OSDI 2018",
     make: |target, _| fault_spec(target, Cut::CannotReceive),
 };
@@ -86,7 +86,7 @@ pub(crate) const SPLIT: Variant = Variant {
     name: "split in two",
     summary: "The cluster splits into halves that cannot communicate. If one is smaller, the \
               target is in that one.",
-    takes: &[TargetKind::Node],
+    target_kinds: &[TargetKind::Node],
     make: |target, nodes| fault_spec(&half_with(target, nodes), Cut::Complete),
     ..COMPLETE
 };

@@ -21,10 +21,10 @@ pub(crate) const KILLED: Variant = Variant {
     name: "process killed",
     summary: "The process exits, and its host refuses connections.",
     lost: "Its memory, and the requests in progress.",
-    kept: "Its host and its disk.",
+    preserves: "Its host and its disk.",
     observed: "Connections are reset or refused within a round trip, so no caller times out.",
     heals: "When you heal it, the process starts again.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::Kill { node: target.clone(), down: None },
 };
@@ -42,10 +42,10 @@ pub(crate) const ERRORS: Variant = Variant {
     name: "error responses",
     summary: "The service responds to some requests with an immediate error.",
     lost: "Those requests.",
-    kept: "Its health check, its latency, and all other requests.",
+    preserves: "Its health check, its latency, and all other requests.",
     observed: "Callers see errors, while the health check keeps passing.",
     heals: "When you heal it.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: gray::NODE.source,
     make: |target, _| FaultSpec::Errors { node: target.clone(), rate: gray::RATE },
 };
@@ -56,12 +56,13 @@ pub(crate) fn kill(node: &Target, down: Option<Span>) -> Plan {
     let refuse = FaultPrimitive::Reject {
         node: node_selector(node),
         rate: Rate::ALWAYS,
-        how: Rejection::Refused,
+        rejection: Rejection::Refused,
     };
-    Plan { holds_for: down, ..plan_on(node, vec![refuse, crash(node)]) }
+    Plan { duration: down, ..plan_on(node, vec![refuse, crash(node)]) }
 }
 
 pub(crate) fn errors(node: &Target, rate: Rate) -> Plan {
-    let fail = FaultPrimitive::Reject { node: node_selector(node), rate, how: Rejection::Error };
+    let fail =
+        FaultPrimitive::Reject { node: node_selector(node), rate, rejection: Rejection::Error };
     plan_on(node, vec![fail])
 }

@@ -31,10 +31,10 @@ pub const MEMORY: Variant = Variant {
     name: "bit flip in memory",
     summary: "One bit of a value in the node's memory flips, once.",
     lost: "One value.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Nothing, until a client reads the value or the node replicates it.",
     heals: "Not by itself. A restart reloads the correct value from disk.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: HOCHSCHILD,
     make: |target, _| bit_flip_spec(target, CorruptionSite::Memory),
 };
@@ -45,10 +45,10 @@ pub const DISK: Variant = Variant {
     name: "bit flip on disk",
     summary: "One bit of a value on the node's disk flips. The node reads it at its next restart.",
     lost: "One value, unless a mirror has it.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Nothing, until the node reads its disk: a latent error. A checksum then detects it.",
     heals: "When you heal it, the disk is repaired from its mirror.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: BAIRAVASUNDARAM,
     make: |target, _| bit_flip_spec(target, CorruptionSite::Disk),
 };
@@ -59,10 +59,10 @@ pub const TRANSIT: Variant = Variant {
     name: "bit flip in transit",
     summary: "A bit flips in some of the node's messages on the network.",
     lost: "The content of those messages.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "An end-to-end checksum detects it.",
     heals: "When you heal it. Corrupt messages already delivered are not corrected.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: "J. Stone and C. Partridge, When the CRC and TCP checksum disagree, SIGCOMM 2000",
     make: |target, _| bit_flip_spec(target, CorruptionSite::Transit),
 };
@@ -73,13 +73,13 @@ pub const CORE: Variant = Variant {
     name: "wrong core",
     summary: "A faulty CPU core corrupts some of the node's results before they are checksummed.",
     lost: "Those results.",
-    kept: INTACT,
+    preserves: INTACT,
     observed: "Nothing: the corrupt result has a valid checksum. Only recomputing it reveals the \
                error.",
     heals: "When you heal it. Corrupt results already sent are not corrected.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: HOCHSCHILD,
-    make: |target, _| FaultSpec::WrongCore { node: target.clone(), rate: FLIPS },
+    make: |target, _| FaultSpec::FaultyCore { node: target.clone(), rate: FLIPS },
 };
 
 fn bit_flip_spec(target: &Target, place: CorruptionSite) -> FaultSpec {
@@ -87,5 +87,5 @@ fn bit_flip_spec(target: &Target, place: CorruptionSite) -> FaultSpec {
 }
 
 pub(crate) fn plan(node: &Target, site: CorruptionSite, rate: Rate) -> Plan {
-    plan_on(node, vec![FaultPrimitive::Corrupt { node: node_selector(node), spot: site, rate }])
+    plan_on(node, vec![FaultPrimitive::Corrupt { node: node_selector(node), site, rate }])
 }

@@ -19,10 +19,10 @@ pub(crate) const FAULTY_GUARD: Variant = Variant {
     name: "faulty guard",
     summary: "A service that audits commands approves one that it should reject.",
     lost: "The protection against harmful commands.",
-    kept: "Every other behaviour.",
+    preserves: "Every other behaviour.",
     observed: "Nothing, until someone issues a harmful command.",
     heals: "When the code is fixed. Undoing the command leaves the bug in place.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
              development faults",
     make: |target, _| FaultSpec::SoftwareBug { nodes: target.clone() },

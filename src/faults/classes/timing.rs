@@ -37,10 +37,10 @@ pub const SLOW: Variant = Variant {
     name: "slow node",
     summary: "The node takes longer to process each event, so its queue grows.",
     lost: "Only time.",
-    kept: "Its state, its disk, and every message.",
+    preserves: "Its state, its disk, and every message.",
     observed: "Late responses: a timing failure if they exceed the SLO.",
     heals: "When you heal it. The node then drains its queue.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::Slow { node: target.clone(), by: SLOW_BY },
 };
@@ -52,10 +52,10 @@ pub const PAUSED: Variant = Variant {
     summary: "The process and its timers pause, as in a long garbage collection, while messages \
               queue up.",
     lost: "Nothing, unless its queue overflows.",
-    kept: "All of its state, including its role as leader. It does not notice the pause.",
+    preserves: "All of its state, including its role as leader. It does not notice the pause.",
     observed: "Silence, exactly as in a crash. Then the node acts on stale state.",
     heals: "Automatically, when the pause ends. The node then drains its queue.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::Pause { node: target.clone(), lasts: Some(PAUSE) },
 };
@@ -66,10 +66,10 @@ pub const STEPPED: Variant = Variant {
     name: "clock step",
     summary: "The node's clock jumps forwards or backwards, once.",
     lost: "The accuracy of every later timestamp.",
-    kept: "Its timers, which use a monotonic clock, and all of its state.",
+    preserves: "Its timers, which use a monotonic clock, and all of its state.",
     observed: "Nothing, unless timestamps from different nodes are compared.",
     heals: "Healing does not reset the clock: the offset remains.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::ClockStep { node: target.clone(), by: Shift::forwards(STEP) },
 };
@@ -80,10 +80,10 @@ pub const DRIFTING: Variant = Variant {
     name: "clock drift",
     summary: "The node's clock runs too fast or too slow, and so do its timers.",
     lost: "Agreement on how long a timeout is.",
-    kept: "Its state, its disk, and every message.",
+    preserves: "Its state, its disk, and every message.",
     observed: "The node's timeouts fire too early, or its heartbeats come too late.",
     heals: "When you heal it, the clock runs at the right rate again. The offset remains.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::ClockDrift { node: target.clone(), ppm: DRIFT_PPM },
 };
@@ -94,11 +94,11 @@ pub const SLOW_LINK: Variant = Variant {
     name: "slow link",
     summary: "One direction of one link adds latency.",
     lost: "Only time.",
-    kept: "Both nodes, every message, the other direction, and every other link.",
+    preserves: "Both nodes, every message, the other direction, and every other link.",
     observed: "Each of the two nodes sees the other as slow. To all other nodes, both look \
                healthy.",
     heals: "When you heal it. Messages in flight still arrive late.",
-    takes: &[TargetKind::Link],
+    target_kinds: &[TargetKind::Link],
     source: "C. Dwork, N. Lynch and L. Stockmeyer, Consensus in the presence of partial \
              synchrony, JACM 35(2), 1988",
     make: |target, nodes| FaultSpec::SlowLink {
@@ -115,11 +115,11 @@ pub const EARLY: Variant = Variant {
     name: "early answer",
     summary: "The node sends votes and acks without waiting for fsync.",
     lost: "Nothing yet. A power loss discards whatever it acknowledged but had not written.",
-    kept: "Its state, its disk, and every message, with the right content.",
+    preserves: "Its state, its disk, and every message, with the right content.",
     observed: "A node that responds faster than its disk can write. No error occurs until it loses \
                power.",
     heals: "When you heal it, the node waits for fsync again.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: CRISTIAN_CITATION,
     make: |target, _| FaultSpec::EarlyAnswer { node: target.clone() },
 };
@@ -140,10 +140,10 @@ pub const SLOW_DISK: Variant = Variant {
     name: "slow disk",
     summary: "Each disk write takes longer, which delays the messages that depend on it.",
     lost: "Only time.",
-    kept: DISK_FAULT_INTACT,
+    preserves: DISK_FAULT_INTACT,
     observed: DISK_SYMPTOMS,
     heals: "When you heal it. Writes in progress still finish late.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: DISK_CITATION,
     make: |target, _| FaultSpec::SlowDisk { node: target.clone(), by: DISK_BY },
 };
@@ -154,16 +154,16 @@ pub const FROZEN_DISK: Variant = Variant {
     name: "frozen disk",
     summary: "The node's disk hangs: writes neither complete nor return an error.",
     lost: "Nothing, while the node runs.",
-    kept: DISK_FAULT_INTACT,
+    preserves: DISK_FAULT_INTACT,
     observed: DISK_SYMPTOMS,
     heals: "When you heal it, the pending writes complete.",
-    takes: &[TargetKind::Node, TargetKind::Group],
+    target_kinds: &[TargetKind::Node, TargetKind::Group],
     source: DISK_CITATION,
     make: |target, _| FaultSpec::FrozenDisk { node: target.clone() },
 };
 
 pub(crate) fn plan_disk_fault(node: &Target, disk_fault: DiskFault) -> Plan {
-    plan_on(node, vec![FaultPrimitive::Write { node: node_selector(node), trouble: disk_fault }])
+    plan_on(node, vec![FaultPrimitive::Write { node: node_selector(node), fault: disk_fault }])
 }
 
 pub(crate) fn plan_reply_before_fsync(node: &Target) -> Plan {
@@ -177,7 +177,7 @@ pub(crate) fn plan_slow_node(node: &Target, time_per_event: Span) -> Plan {
 
 pub(crate) fn plan_pause(node: &Target, lasts: Option<Span>) -> Plan {
     let pause = FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Paused };
-    Plan { holds_for: lasts, ..plan_on(node, vec![pause]) }
+    Plan { duration: lasts, ..plan_on(node, vec![pause]) }
 }
 
 pub(crate) fn plan_clock_jump(node: &Target, by: Shift) -> Plan {

@@ -101,13 +101,13 @@ impl Cluster {
         if self.leadership == Leadership::Stable {
             return true;
         }
-        session.custom_protocol().is_some() && session.panel().truth().last_led().is_some()
+        session.custom_protocol().is_some() && session.oracles().truth().last_led().is_some()
     }
 }
 
 /// Lists the nodes that have not crashed and consider themselves leader, highest epoch first.
 pub(crate) fn leaders(scene: &WorldSnapshot) -> Vec<&NodeSnapshot> {
-    let leads = |node: &&NodeSnapshot| node.status().role.leads() && !node.is_crashed();
+    let leads = |node: &&NodeSnapshot| node.status().role.is_leading() && !node.is_crashed();
     let mut leaders: Vec<&NodeSnapshot> = scene.nodes.iter().filter(leads).collect();
     leaders.sort_by_key(|node| Reverse(node.status().epoch));
     leaders

@@ -80,7 +80,7 @@ impl FaultEffect {
             }
             F::Gray { .. } | F::Leak { .. } => FaultEffect::DelayedRequests,
             F::GrayContent { content: Content::Stale, .. } => FaultEffect::StaleData,
-            F::GrayContent { .. } | F::FlipBit { .. } | F::WrongCore { .. } => {
+            F::GrayContent { .. } | F::FlipBit { .. } | F::FaultyCore { .. } => {
                 FaultEffect::CorruptData
             }
             F::Equivocate { .. } => FaultEffect::ConflictingMessages,
@@ -92,7 +92,7 @@ impl FaultEffect {
             F::Correlated { effect: Effect::CutOff, .. } => FaultEffect::LostBothWays,
             F::Correlated { effect: Effect::Slow(_), .. } => FaultEffect::DelayedMessages,
             F::Surge { .. } | F::Burst { .. } => FaultEffect::ExtraLoad,
-            F::Config { .. } | F::OwnSetting { .. } | F::SoftwareBug { .. } => {
+            F::Config { .. } | F::DivergentSetting { .. } | F::SoftwareBug { .. } => {
                 FaultEffect::WrongSettings
             }
             // `After` wraps another fault, which it applies once a trigger fires.

@@ -188,7 +188,7 @@ pub(super) fn is_readmitted(run: &Assessment<'_>, finding: &Finding) -> bool {
 }
 
 fn is_violated_now(run: &Assessment<'_>, property: &Kind) -> bool {
-    run.session.panel().active_findings().any(|finding| properties::is(finding, &[property]))
+    run.session.oracles().active_findings().any(|finding| properties::is(finding, &[property]))
 }
 
 /// Returns the immediate effect of a fault, if the run shows it.

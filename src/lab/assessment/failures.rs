@@ -173,7 +173,7 @@ fn found_by_oracles<'a>(run: &Assessment<'a>, scope: Scope<'_>) -> Vec<Failure<'
         failures.extend(failure_of(run, episode, violations_since, last_bad_read));
     }
     // A silent stall arises only because time passes, so no oracle has raised a finding for it.
-    for stall in run.session.panel().silent_stalls(run.now) {
+    for stall in run.session.oracles().silent_stalls(run.now) {
         if !run.is_error(&stall) {
             failures.push(Failure { kind: FailureKind::Stall(Cow::Owned(stall)), is_over: false });
         }

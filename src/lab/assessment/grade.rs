@@ -71,7 +71,7 @@ impl Assessment<'_> {
     /// call for each frame.
     pub(crate) fn grade(&self) -> Grade {
         let mut worst = self.grade_of_requests();
-        for verdict in &self.session.panel().verdicts(self.now) {
+        for verdict in &self.session.oracles().verdicts(self.now) {
             if let Some(finding) = &verdict.first {
                 worst = worst.min(Grade::of(self, finding));
             }
@@ -124,7 +124,7 @@ impl Assessment<'_> {
 
     fn has_success_rate_held(&self) -> bool {
         let held = Expectation::Held(windowed_slos::SERVED.property.to_owned());
-        held.judge(self.session.panel(), self.now).is_met()
+        held.judge(self.session.oracles(), self.now).is_met()
     }
 
     fn has_had_gray_failure(&self) -> bool {
@@ -185,7 +185,7 @@ impl Assessment<'_> {
 
     /// Returns a stall that occurred during the run, but that the final verdicts do not report.
     fn past_stall(&self) -> Option<Unobserved> {
-        let verdicts = self.session.panel().verdicts(self.now);
+        let verdicts = self.session.oracles().verdicts(self.now);
         let is_reported = |property| {
             verdicts.iter().any(|verdict| verdict.property == property && verdict.first.is_some())
         };

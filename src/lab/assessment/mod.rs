@@ -108,7 +108,7 @@ struct Scope<'f> {
 
 impl<'a> Assessment<'a> {
     pub(crate) fn of(session: &'a Session) -> Assessment<'a> {
-        Assessment::with_scene(session, &session.scene())
+        Assessment::with_scene(session, &session.snapshot())
     }
 
     /// Assesses a run whose current `scene` the caller already has.
@@ -323,7 +323,7 @@ impl<'a> Assessment<'a> {
         }
 
         // A stall that goes on is current, however long ago it began.
-        let is_active = || self.session.panel().stands(finding.property, finding.subject);
+        let is_active = || self.session.oracles().is_active(finding.property, finding.subject);
         let is_ongoing_stall = finding.grade == Severity::Stall && is_active();
         is_ongoing_stall.then_some(finding)
     }

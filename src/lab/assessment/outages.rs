@@ -73,9 +73,9 @@ pub(super) fn classify(run: &Assessment<'_>, fault: &AssessedFault, nodes: Vec<A
 
 /// Classifies the loss of the instances `nodes` in a service graph.
 fn service_outage(graph: &ServiceGraph, nodes: &[Address]) -> Outage {
-    let lost = graph.parts.iter().find(|service| {
+    let lost = graph.services.iter().find(|service| {
         // An outside service is a source of client traffic, which cannot have an outage.
-        !service.is_outside() && service.copies().all(|instance| nodes.contains(&instance))
+        !service.is_outside() && service.instances().all(|instance| nodes.contains(&instance))
     });
     match lost {
         Some(service) => Outage::Service(service.name.clone()),

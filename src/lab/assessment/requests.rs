@@ -104,7 +104,7 @@ impl Requests {
         let contract = &run.session.requests().contract;
         let mut waiters: Vec<Address> = Vec::new();
         self.is_draining = true;
-        for request in run.session.panel().truth().history().open() {
+        for request in run.session.oracles().truth().history().open() {
             let (client, _) = request.call;
             let waited = run.ago(request.called_at);
             self.open += 1;

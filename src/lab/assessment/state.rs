@@ -178,7 +178,7 @@ fn without_leader<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
 
 /// Returns whether there has been no leader yet, and nothing has gone wrong.
 fn is_awaiting_first_election(run: &Assessment<'_>) -> bool {
-    let has_had_leader = run.session.panel().truth().last_led().is_some();
+    let has_had_leader = run.session.oracles().truth().last_led().is_some();
     !has_had_leader && run.faults.is_empty() && run.failure().is_none()
 }
 

@@ -432,7 +432,10 @@ impl LenientParser<'_> {
         }
         let Some(piece) = self.pieces.get(site.piece) else {
             let end = self.text.len();
-            return Diagnostic { range: end..end, wording: translate_ron_errors::word(error) };
+            return Diagnostic {
+                range: end..end,
+                wording: translate_ron_errors::to_diagnostic(error),
+            };
         };
 
         let found = &self.text[piece.range.clone()];
@@ -470,7 +473,7 @@ impl LenientParser<'_> {
                 "these brackets hold two values",
                 "one value; a range is written as in `1ms..10ms`",
             ),
-            error => translate_ron_errors::word(error),
+            error => translate_ron_errors::to_diagnostic(error),
         };
         Diagnostic { range: piece.range.clone(), wording }
     }

@@ -1,9 +1,13 @@
-//! The former names of fields and choices in scenario, lesson and talk files.
+//! The former names of fields and choices in scenario, exercise and talk files.
 //!
-//! Files may use either name. Serialised text and the paths of errors keep the former one, because
-//! replays store a hash of that text.
+//! Each is a `serde` alias, so a file may use either name. This module lets `--set` and the
+//! positions of errors follow both, and keeps the former names out of lists of valid ones.
 
-use crate::protocols::mesh::renamed_fields;
+use std::borrow::Cow;
+use std::ops::Range;
+
+use super::source_map::{self, Kind, Token};
+use super::translate_ron_errors::same_name;
 
 /// A field or enum variant that has been renamed.
 struct Renamed {
@@ -13,7 +17,7 @@ struct Renamed {
     former: &'static str,
 }
 
-const IN_SCENARIOS: [Renamed; 9] = [
+const RENAMED: &[Renamed] = &[
     Renamed { owner: "DiskSpec", current: "durability", former: "mood" },
     Renamed { owner: "Register", current: "routing", former: "pick" },
     Renamed { owner: "Pick", current: "Sticky", former: "Favourite" },
@@ -23,9 +27,32 @@ const IN_SCENARIOS: [Renamed; 9] = [
     Renamed { owner: "LieKind", current: "Opposite", former: "Contrary" },
     Renamed { owner: "MonitorSpec", current: "interval", former: "every" },
     Renamed { owner: "MonitorSpec", current: "failure_threshold", former: "misses" },
-];
-
-const IN_LESSONS_AND_TALKS: [Renamed; 15] = [
+    Renamed { owner: "Part", current: "replicas", former: "copies" },
+    Renamed { owner: "Part", current: "service_time", former: "takes" },
+    Renamed { owner: "Part", current: "rate", former: "calls" },
+    Renamed { owner: "Part", current: "mix", former: "asks" },
+    Renamed { owner: "Part", current: "depends_on", former: "needs" },
+    Renamed { owner: "Part", current: "cache", former: "keeps" },
+    Renamed { owner: "Part", current: "health_check", former: "check" },
+    Renamed { owner: "Part", current: "slow_start", former: "ramp" },
+    Renamed { owner: "Kind", current: "service_time", former: "takes" },
+    Renamed { owner: "Kind", current: "per_request", former: "times" },
+    Renamed { owner: "Need", current: "attempts", former: "tries" },
+    Renamed { owner: "Need", current: "retry_delay", former: "wait" },
+    Renamed { owner: "Need", current: "per_request", former: "times" },
+    Renamed { owner: "Need", current: "circuit_breaker", former: "breaker" },
+    Renamed { owner: "Need", current: "retry_budget", former: "budget" },
+    Renamed { owner: "Keeps", current: "hit_rate", former: "hits" },
+    Renamed { owner: "Keeps", current: "ttl", former: "fresh" },
+    Renamed { owner: "Keeps", current: "idle_timeout", former: "idle" },
+    Renamed { owner: "Check", current: "depends_on", former: "asks" },
+    Renamed { owner: "Check", current: "interval", former: "every" },
+    Renamed { owner: "Check", current: "failure_threshold", former: "misses" },
+    Renamed { owner: "Check", current: "panic_threshold", former: "keep" },
+    Renamed { owner: "Check", current: "withdraw_delay", former: "holds" },
+    Renamed { owner: "Check", current: "restore_delay", former: "back" },
+    Renamed { owner: "Command", current: "replicas", former: "copies" },
+    Renamed { owner: "Command", current: "target", former: "stops" },
     Renamed { owner: "Lesson", current: "steps", former: "beats" },
     Renamed { owner: "Predicate", current: "NodeState", former: "Life" },
     Renamed { owner: "Predicate", current: "Received", former: "Heard" },
@@ -45,28 +72,71 @@ const IN_LESSONS_AND_TALKS: [Renamed; 15] = [
 
 /// Returns whether `name` is the former name of a field or variant of the type `owner`.
 pub(crate) fn is_former_name(owner: &str, name: &str) -> bool {
-    let mut all = IN_SCENARIOS.iter().chain(&IN_LESSONS_AND_TALKS);
-    renamed_fields::is_former_name(owner, name)
-        || all.any(|renamed| renamed.owner == owner && renamed.former == name)
+    RENAMED.iter().any(|renamed| renamed.owner == owner && renamed.former == name)
 }
 
-/// Lists the current names of the scenario fields that were called `former`, including those of a
-/// service graph. There can be several, because different types may share a former name.
-pub(crate) fn current_settings(former: &str) -> impl Iterator<Item = &'static str> {
-    current_names_in(&IN_SCENARIOS, former).chain(renamed_fields::current_names(former))
+/// Lists the former names of the fields called `current`. Types may differ in theirs: `depends_on`
+/// was `needs` in a service, and `asks` in a health check.
+pub(crate) fn of(current: &str) -> impl Iterator<Item = &'static str> {
+    RENAMED.iter().filter(move |renamed| renamed.current == current).map(|renamed| renamed.former)
 }
 
-/// Translates the name of a scenario field to its current one: `mood` to `durability`. Returns
-/// `name` itself if it was never renamed. The fields of service graphs are not translated.
-pub(crate) fn current_field(name: &str) -> &str {
-    current_names_in(&IN_SCENARIOS, name).next().unwrap_or(name)
+/// Returns whether `written` is a former name of the field `current`.
+pub(crate) fn is_alias_of(written: &str, current: &str) -> bool {
+    of(current).any(|former| same_name(former, written))
 }
 
-/// Like [`current_settings`], but also covers the fields of lesson and talk files.
-pub(crate) fn current_names(former: &str) -> impl Iterator<Item = &'static str> {
-    current_names_in(&IN_LESSONS_AND_TALKS, former).chain(current_settings(former))
+/// Blanks out each `takes` that has a `service_time` beside it, which overrides it. Saved scenarios
+/// and tokens can have both, and serde refuses a field that is given under two names.
+pub(super) fn without_overridden_takes(text: &str) -> Cow<'_, str> {
+    if !text.contains("takes") || !text.contains("service_time") {
+        return Cow::Borrowed(text);
+    }
+
+    let tokens: Vec<Token> = source_map::tokens(text).collect();
+    let mut open_values: Vec<ServiceTimeFields> = Vec::new();
+    let mut overridden = Vec::new();
+    for (at, token) in tokens.iter().enumerate() {
+        let is_field = tokens.get(at + 1).is_some_and(|next| next.kind == Kind::Punctuation(':'));
+        match (token.kind, open_values.last_mut()) {
+            (Kind::Punctuation('(' | '[' | '{'), _) => {
+                open_values.push(ServiceTimeFields::default())
+            }
+            (Kind::Punctuation(')' | ']' | '}'), Some(fields)) => {
+                if fields.has_service_time {
+                    overridden.extend(fields.takes.take());
+                }
+                open_values.pop();
+            }
+            (Kind::Word, Some(fields)) if is_field => match &text[token.range.clone()] {
+                "takes" => fields.takes = field_range(&tokens, at),
+                "service_time" => fields.has_service_time = true,
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+
+    overridden.sort_by_key(|range| range.start);
+    Cow::Owned(source_map::blank_out(text, |offset| {
+        let next = overridden.partition_point(|range| range.end <= offset);
+        overridden.get(next).is_some_and(|range| range.contains(&offset))
+    }))
 }
 
-fn current_names_in(table: &'static [Renamed], former: &str) -> impl Iterator<Item = &'static str> {
-    table.iter().filter(move |renamed| renamed.former == former).map(|renamed| renamed.current)
+/// The two names of the service time, as far as one struct has them.
+#[derive(Default)]
+struct ServiceTimeFields {
+    takes: Option<Range<usize>>,
+    has_service_time: bool,
+}
+
+/// Returns the bytes of the field whose name is the token `name`, with its value and its comma.
+fn field_range(tokens: &[Token], name: usize) -> Option<Range<usize>> {
+    let after = source_map::skip_value(tokens, name + 2);
+    let last = match tokens.get(after)? {
+        comma if comma.kind == Kind::Punctuation(',') => comma,
+        _ => &tokens[after - 1],
+    };
+    Some(tokens[name].range.start..last.range.end)
 }

@@ -30,7 +30,7 @@ use serde::de::DeserializeOwned;
 use source_map::Step;
 use translate_ron_errors::Wording;
 
-use crate::protocols::mesh::renamed_fields;
+use crate::protocols::mesh::field_hints;
 
 /// Maximum file size in bytes, far larger than any hand-written file.
 pub const FILE_BYTES_MAX: usize = 1 << 20;
@@ -155,6 +155,8 @@ fn parse<T: DeserializeOwned>(text: &str, part: &str) -> Result<T, Diagnostic> {
         return Err(Diagnostic { range, wording });
     }
 
+    let part = &*former_names::without_overridden_takes(part);
+
     // Try strict parsing first. Most files are valid RON, and the lenient parser's corrections must
     // never change the meaning of a valid file.
     if let Ok(value) = options().from_str(part) {
@@ -184,7 +186,7 @@ fn value_hint(text: &str, offset: usize) -> Option<&'static str> {
     let before_colon = before.trim_end().strip_suffix(':')?.trim_end();
     let field = before_colon.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next()?;
     let value = after.split([',', ')']).next()?.trim();
-    renamed_fields::value_hint(field, value)
+    field_hints::value_hint(field, value)
 }
 
 /// Checks the attributes before the value, such as `#![enable(implicit_some)]`.
@@ -203,7 +205,7 @@ fn check_header(text: &str) -> Result<(), Diagnostic> {
     // Point at an unknown extension itself, and otherwise at the place where parsing stopped.
     let (position, wording) = match error.code {
         ron::Error::NoSuchExtension(_) => {
-            (error.span.start, translate_ron_errors::word(&error.code))
+            (error.span.start, translate_ron_errors::to_diagnostic(&error.code))
         }
         _ => (error.span.end, translate_ron_errors::malformed_header()),
     };
@@ -264,7 +266,8 @@ pub(super) fn lacks_map<T: DeserializeOwned>(text: &str) -> bool {
 /// Reports that the top-level `Scenario` lacks a required field.
 pub(super) fn missing_field_report(name: &str, text: &str, field: &'static str) -> Report {
     let outer = Some("Scenario".to_owned());
-    let wording = translate_ron_errors::word(&ron::Error::MissingStructField { field, outer });
+    let wording =
+        translate_ron_errors::to_diagnostic(&ron::Error::MissingStructField { field, outer });
     let last_token = source_map::tokens(text).last().map_or(0..0, |token| token.range);
     report(name, text, last_token, &wording)
 }

@@ -18,7 +18,7 @@ pub fn protocol(typed: &str) -> Result<&'static Entry, String> {
         return Ok(entry);
     }
     for entry in PROTOCOLS {
-        let has_alias = entry.also.iter().any(|alias| same_name(alias, typed));
+        let has_alias = entry.aliases.iter().any(|alias| same_name(alias, typed));
         if has_alias || same_name(entry.name, typed) {
             return Ok(entry);
         }

@@ -99,6 +99,19 @@ pub fn too_deep(text: &str) -> Option<Range<usize>> {
     None
 }
 
+/// Replaces the bytes selected by `is_blanked` with spaces, preserving offsets and line numbers.
+pub(crate) fn blank_out(text: &str, is_blanked: impl Fn(usize) -> bool) -> String {
+    let mut result = String::with_capacity(text.len());
+    for (offset, c) in text.char_indices() {
+        if is_blanked(offset) && c != '\n' {
+            result.extend(std::iter::repeat_n(' ', c.len_utf8()));
+        } else {
+            result.push(c);
+        }
+    }
+    result
+}
+
 /// Returns the byte offset of a line and column, both counted from 1, columns in characters.
 pub fn offset(text: &str, line: usize, column: usize) -> usize {
     let mut start = 0;
@@ -244,11 +257,10 @@ impl PathCursor<'_> {
         matches!(self.kind(bracket)?, Kind::Punctuation('(' | '[' | '{')).then_some(bracket + 1)
     }
 
-    /// Returns whether the token `at` is `name`, or a name to which that field has been renamed.
+    /// Returns whether the token `at` is `name`, or a former name of that field.
     fn is_field_name(&self, at: usize, name: &str) -> bool {
         let key = self.text[self.tokens[at].range.clone()].trim_start_matches(RAW_PREFIX);
-        same_name(key, name)
-            || former_names::current_names(name).any(|current| same_name(key, current))
+        same_name(key, name) || former_names::is_alias_of(key, name)
     }
 
     /// If the cursor is at `Some(value)`, moves to `value` and returns its location. The path in a

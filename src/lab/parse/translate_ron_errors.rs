@@ -1,6 +1,6 @@
 //! Translates RON deserializer errors into user-facing messages.
 //!
-//! `word` is the entry point. The module also has the helpers that other error messages use to
+//! `to_diagnostic` is the entry point. The module also has the helpers that other error messages use to
 //! compare, list and suggest names. Messages call an enum variant a *choice*. The *owner* of a
 //! field or variant is its struct or enum.
 
@@ -8,7 +8,7 @@ use ron::Error;
 
 use super::former_names;
 use crate::english;
-use crate::protocols::mesh::renamed_fields;
+use crate::protocols::mesh::field_hints;
 
 /// The "expected …" part of the error message for a value that should have been a string.
 pub(crate) const EXPECTED_STRING: &str = "text in quotes";
@@ -54,7 +54,7 @@ pub fn is_about_what_was_read(error: &Error) -> bool {
 }
 
 /// Converts a deserializer error to a diagnostic.
-pub fn word(error: &Error) -> Wording {
+pub fn to_diagnostic(error: &Error) -> Wording {
     match error {
         Error::NoSuchEnumVariant { expected, found, outer } => {
             unknown_name("choice", found, outer.as_deref(), expected)
@@ -179,7 +179,7 @@ fn unknown_name_hint(owner: &str, found: &str) -> Option<String> {
     {
         return Some(hint.to_owned());
     }
-    if let Some(hint) = renamed_fields::foreign_field_hint(owner, found) {
+    if let Some(hint) = field_hints::foreign_field_hint(owner, found) {
         return Some(hint.to_owned());
     }
     // Such as `n1..n3`.
@@ -197,7 +197,7 @@ pub fn a(noun: &str) -> String {
 /// `RaftSpec`.
 pub(super) fn type_name(rust_type: &str) -> &str {
     let plain = rust_type.strip_suffix("Spec").unwrap_or(rust_type);
-    if plain == "PlannedFault" { "Fault" } else { renamed_fields::display_name(plain) }
+    if plain == "PlannedFault" { "Fault" } else { field_hints::display_name(plain) }
 }
 
 fn quoted_type_name(rust_type: &str) -> String {

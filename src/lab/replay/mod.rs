@@ -2,15 +2,15 @@
 //!
 //! A replay stores the scenario, the seed, the user's commands, the position and any homework. It
 //! stores no events: the run is simulated again, and a digest verifies that it is identical. A
-//! built-in scenario is stored as its name and a content hash; any other is stored in full. Only
+//! built-in scenario is stored as its name and id; any other is stored in full. Only
 //! the current branch is saved.
 //!
-//! A *session* is an interactive run, which the user can rewind. A *move* is one simulation step.
+//! A *session* is an interactive run, which the user can rewind.
 //! The *frontier* is the furthest point simulated, and the *position* is the point on screen:
 //!
 //! ```text
 //! start -------------- position -------------- frontier
-//!                      (`moves`)               (`reached`)
+//!                      (`position_steps`)      (`frontier_steps`)
 //! ```
 //!
 //! Acting after a rewind starts a new *branch* of the run. A *digest* is a hash of the run so far.
@@ -26,10 +26,8 @@ use token::BadToken;
 
 use self::token::SCRIPTED_VERSION;
 use super::parse::{Report, options, read_ron, write_ron};
-use super::scenario::{Scenario, builtin, read_scenario};
+use super::scenario::{Scenario, builtin, ids, read_scenario};
 use super::{Homework, RunCommand, Seek, Session};
-#[doc(hidden)]
-pub use crate::compat::types::lab_replay::*;
 use crate::faults;
 use crate::lab::scenario::script;
 use crate::sim::{Instant, Span};
@@ -38,9 +36,9 @@ use crate::sim::{Instant, Span};
 pub const VERSION: u32 = token::VERSION;
 /// Maximum number of simulation steps in a replay. This covers over an hour of any interactive run,
 /// yet ensures that a forged replay terminates.
-pub const MOVES_MAX: u64 = 20_000_000;
+pub const REPLAY_STEPS_MAX: u64 = 20_000_000;
 /// Maximum number of user commands in a replay.
-pub const ACTS_MAX: usize = 10_000;
+pub const COMMANDS_MAX: usize = 10_000;
 
 /// A saved run, from its start to the position at which it was saved.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,13 +51,15 @@ pub struct Replay {
     pub seed: u64,
     /// The user's commands, with their times.
     #[serde(default)]
-    pub acts: Vec<(Instant, RunCommand)>,
-    /// The furthest point simulated, in steps from the start. It is greater than the `moves` field
+    #[serde(rename = "acts")]
+    pub commands: Vec<(Instant, RunCommand)>,
+    /// The furthest point simulated, in steps from the start. It is greater than the `steps` field
     /// if the user rewound before saving.
-    pub reached: u64,
+    pub frontier_steps: u64,
     /// The position that the user was viewing when the replay was saved, in simulation steps from
     /// the start.
-    pub moves: u64,
+    #[serde(rename = "moves")]
+    pub position_steps: u64,
     /// The simulated time on screen when the replay was saved. It may be later than the last
     /// simulation step, because the clock also advances between steps.
     pub clock: Instant,
@@ -78,8 +78,9 @@ pub enum Source {
     Embedded {
         /// Name of the scenario.
         name: String,
-        /// Hash of the scenario's content.
-        hash: Digest,
+        /// Which revision of the scenario it is.
+        #[serde(rename = "hash")]
+        id: Digest,
     },
     /// A scenario stored in full.
     Whole(Box<Scenario>),
@@ -131,18 +132,18 @@ pub enum ReplayError {
     /// The replayed run has a different digest from the recorded one.
     NotDeterministic {
         /// The number of simulation steps after which the digests were compared.
-        moves: u64,
+        steps: u64,
         /// The recorded digest.
-        kept: Digest,
+        recorded: Digest,
         /// The digest of the replayed run.
         found: Digest,
     },
     /// The replayed run ended early.
     Ended {
         /// Number of steps in the replayed run.
-        moves: u64,
+        steps: u64,
         /// Number of simulation steps in the recorded run.
-        kept: u64,
+        recorded: u64,
     },
 }
 
@@ -167,14 +168,14 @@ impl fmt::Display for ReplayError {
                  original"
             ),
             ReplayError::Nonsense(reason) => write!(f, "the replay is invalid: {reason}"),
-            ReplayError::NotDeterministic { moves, kept, found } => write!(
+            ReplayError::NotDeterministic { steps, recorded, found } => write!(
                 f,
-                "the replay diverged at event {moves}: the digest is {found}, but {kept} was \
+                "the replay diverged at event {steps}: the digest is {found}, but {recorded} was \
                  recorded; the program has changed since the recording, or is not deterministic"
             ),
-            ReplayError::Ended { moves, kept } => write!(
+            ReplayError::Ended { steps, recorded } => write!(
                 f,
-                "the replay diverged at event {moves}: the run ends there, but {kept} events were \
+                "the replay diverged at event {steps}: the run ends there, but {recorded} events were \
                  recorded"
             ),
         }
@@ -196,21 +197,30 @@ impl Source {
             // Parse a built-in file only if it contains the same title, to avoid parsing them all.
             if text.contains(&scenario.title)
                 && read_scenario(name, text).is_ok_and(|built_in| built_in == *scenario)
+                && let Some(id) = ids::current(name)
             {
-                return Source::Embedded { name: name.to_owned(), hash: hash(name, scenario) };
+                return Source::Embedded { name: name.to_owned(), id: Digest(id) };
             }
         }
         Source::Whole(Box::new(scenario.clone()))
     }
 
-    /// Returns the stored scenario, looking it up by name and hash if it is built in.
+    /// Returns the stored scenario, looking it up by name and id if it is built in.
     ///
     /// # Errors
     /// Fails if the scenario is unknown, has changed, or is invalid.
     pub fn scenario(&self) -> Result<Scenario, ReplayError> {
         match self {
-            Source::Embedded { name, hash } => {
-                find_version_by_hash(name, *hash, builtin::SCENARIOS.iter().chain(builtin::FORMER))
+            Source::Embedded { name, id } => {
+                let revision = ids::revisions_of(name).find(|revision| revision.id == id.0);
+                let Some(text) = revision.and_then(ids::Revision::text) else {
+                    return Err(match builtin::find(name) {
+                        Some(_) => ReplayError::ChangedScenario(name.clone()),
+                        None => ReplayError::UnknownScenario(name.clone()),
+                    });
+                };
+                read_scenario(name, text)
+                    .map_err(|report| ReplayError::Unreadable(Box::new(report)))
             }
             Source::Whole(scenario) => {
                 if let Err(problem) = scenario.check() {
@@ -221,35 +231,6 @@ impl Source {
             }
         }
     }
-}
-
-/// Searches the current and former versions of the scenario `name` for the one with the recorded
-/// hash.
-fn find_version_by_hash<'a>(
-    name: &str,
-    recorded_hash: Digest,
-    versions: impl Iterator<Item = &'a (&'a str, &'a str)>,
-) -> Result<Scenario, ReplayError> {
-    // The scenario is unknown if no version has this name, and has changed if none has this hash.
-    let mut error = ReplayError::UnknownScenario(name.to_owned());
-    for (_, text) in versions.filter(|(known, _)| *known == name) {
-        let scenario = read_scenario(name, text)
-            .map_err(|report| ReplayError::Unreadable(Box::new(report)))?;
-        if hash(name, &scenario) == recorded_hash {
-            return Ok(scenario);
-        }
-        error = ReplayError::ChangedScenario(name.to_owned());
-    }
-    Err(error)
-}
-
-/// Hashes a scenario's content, ignoring comments and formatting.
-///
-/// The hash must stay stable across releases, so a new field must not be serialized if it is unset.
-/// A retitled scenario is hashed with its former title, so its replay tokens stay the same.
-fn hash(name: &str, scenario: &Scenario) -> Digest {
-    let title = builtin::former_title(name).unwrap_or(&scenario.title).to_owned();
-    Digest(token::stable_hash(Scenario { title, ..scenario.clone() }.to_ron().as_bytes()))
 }
 
 impl Replay {
@@ -267,9 +248,9 @@ impl Replay {
             version: if session.has_sentences() { SCRIPTED_VERSION } else { VERSION },
             scenario: Source::of(session.scenario()),
             seed: session.seed(),
-            acts: session.commands().to_vec(),
-            reached: session.frontier().moves,
-            moves: session.position().moves,
+            commands: session.commands().to_vec(),
+            frontier_steps: session.frontier().steps,
+            position_steps: session.position().steps,
             clock: session.clock(),
             digest: Digest(session.digest()),
             homework: session.homework().cloned(),
@@ -327,17 +308,23 @@ impl Replay {
     }
 
     fn check_limits(&self) -> Result<(), String> {
-        if self.reached > MOVES_MAX {
-            return Err(format!("{} events; expected at most {MOVES_MAX}", self.reached));
-        }
-        if self.moves > self.reached {
+        if self.frontier_steps > REPLAY_STEPS_MAX {
             return Err(format!(
-                "its position, event {}, is past its end, event {}",
-                self.moves, self.reached
+                "{} events; expected at most {REPLAY_STEPS_MAX}",
+                self.frontier_steps
             ));
         }
-        if self.acts.len() > ACTS_MAX {
-            return Err(format!("{} user actions; expected at most {ACTS_MAX}", self.acts.len()));
+        if self.position_steps > self.frontier_steps {
+            return Err(format!(
+                "its position, event {}, is past its end, event {}",
+                self.position_steps, self.frontier_steps
+            ));
+        }
+        if self.commands.len() > COMMANDS_MAX {
+            return Err(format!(
+                "{} user actions; expected at most {COMMANDS_MAX}",
+                self.commands.len()
+            ));
         }
         Ok(())
     }
@@ -346,7 +333,7 @@ impl Replay {
     fn check_commands(&self, scenario: &Scenario) -> Result<(), String> {
         let is_custom_protocol = false;
         let mut previous = Instant::ZERO;
-        for (at, command) in &self.acts {
+        for (at, command) in &self.commands {
             if *at <= previous || at.0 > Span::LONGEST.0 {
                 return Err(format!("an action at {at} follows one at {previous}"));
             }
@@ -373,18 +360,22 @@ impl Replay {
     /// Fails if the scenario is unknown or has changed, or if the run diverges.
     pub fn open(&self) -> Result<Session, ReplayError> {
         let mut session = self.apply_commands(Instant(u64::MAX))?;
-        while session.frontier().moves < self.reached {
+        while session.frontier().steps < self.frontier_steps {
             if !session.step() {
-                let moves = session.frontier().moves;
-                return Err(ReplayError::Ended { moves, kept: self.reached });
+                let moves = session.frontier().steps;
+                return Err(ReplayError::Ended { steps: moves, recorded: self.frontier_steps });
             }
         }
 
-        session.seek(Seek::Moves(self.moves));
-        let moves = session.position().moves;
+        session.seek(Seek::Steps(self.position_steps));
+        let moves = session.position().steps;
         let found = Digest(session.digest());
-        if moves != self.moves || !session.has_digest(self.digest.0) {
-            return Err(ReplayError::NotDeterministic { moves, kept: self.digest, found });
+        if moves != self.position_steps || !session.has_digest(self.digest.0) {
+            return Err(ReplayError::NotDeterministic {
+                steps: moves,
+                recorded: self.digest,
+                found,
+            });
         }
 
         // The saved time may lie between two steps.
@@ -406,7 +397,7 @@ impl Replay {
     /// Fails if the scenario is unknown or has changed.
     pub fn play_to(&self, until: Instant) -> Result<Session, ReplayError> {
         let mut session = self.apply_commands(until)?;
-        session.advance_to(until, MOVES_MAX);
+        session.advance_to(until, REPLAY_STEPS_MAX);
         Ok(session)
     }
 
@@ -417,12 +408,12 @@ impl Replay {
             Some(homework) => Session::for_homework(scenario, self.seed, homework.clone()),
             None => Session::new(scenario, self.seed),
         };
-        for (at, command) in self.acts.iter().filter(|(at, _)| *at <= until) {
+        for (at, command) in self.commands.iter().filter(|(at, _)| *at <= until) {
             // Advance to one microsecond before the command's recorded time, because
             // `Session::apply` schedules a command one microsecond ahead.
-            if !session.advance_to(Instant(at.0 - 1), MOVES_MAX) {
+            if !session.advance_to(Instant(at.0 - 1), REPLAY_STEPS_MAX) {
                 return Err(ReplayError::Nonsense(format!(
-                    "more than {MOVES_MAX} events before {at}"
+                    "more than {REPLAY_STEPS_MAX} events before {at}"
                 )));
             }
             session.apply(command.clone());
@@ -459,7 +450,7 @@ mod tests {
     fn assert_same(opened: &Session, kept: &Session) {
         assert_eq!(opened.digest(), kept.digest());
         assert_eq!(opened.position(), kept.position());
-        assert_eq!(opened.frontier().moves, kept.frontier().moves);
+        assert_eq!(opened.frontier().steps, kept.frontier().steps);
         assert_eq!(opened.clock(), kept.clock());
         assert_eq!(opened.commands(), kept.commands());
         assert_eq!(opened.verdicts(), kept.verdicts());
@@ -474,7 +465,7 @@ mod tests {
             let mut session = played(scenario);
             let replay = Replay::of(&session);
             assert_same(&replay.open().expect("the same run"), &session);
-            for seek in [Seek::End, Seek::Time(Instant(1_500_000)), Seek::Moves(100), Seek::Start] {
+            for seek in [Seek::End, Seek::Time(Instant(1_500_000)), Seek::Steps(100), Seek::Start] {
                 session.seek(seek);
                 let replay = Replay::of(&session);
                 assert_eq!(matches!(replay.scenario, Source::Embedded { .. }), named);
@@ -510,14 +501,13 @@ mod tests {
             assert!(found.contains(expected), "{found}");
         };
         assert_error(&|r| r.version = 9, &format!("version 9; expected version {VERSION}"));
-        assert_error(&|r| r.digest.0 ^= 1, &format!("diverged at event {}", replay.moves));
+        assert_error(&|r| r.digest.0 ^= 1, &format!("diverged at event {}", replay.position_steps));
         assert_error(&|r| r.seed += 1, "diverged at event");
-        assert_error(&|r| r.reached = MOVES_MAX + 1, "expected at most 20000000");
-        assert_error(&|r| r.moves = r.reached + 1, "is past its end");
-        assert_error(&|r| r.acts.reverse(), "an action at");
-        assert_error(&|r| r.acts[0].0 = Instant(u64::MAX), "at most 1000h");
-        let hash = Digest(1);
-        let named = |name: &str| Source::Embedded { name: name.to_owned(), hash };
+        assert_error(&|r| r.frontier_steps = REPLAY_STEPS_MAX + 1, "expected at most 20000000");
+        assert_error(&|r| r.position_steps = r.frontier_steps + 1, "is past its end");
+        assert_error(&|r| r.commands.reverse(), "an action at");
+        assert_error(&|r| r.commands[0].0 = Instant(u64::MAX), "at most 1000h");
+        let named = |name: &str| Source::Embedded { name: name.to_owned(), id: Digest(1) };
         assert_error(&|r| r.scenario = named("steady"), "`steady` has changed since");
         assert_error(&|r| r.scenario = named("nowhere"), "`nowhere`, which isn't built");
         let mut scenario = steady();
@@ -528,24 +518,9 @@ mod tests {
         );
         let nobody = FaultSpec::CrashStop { node: Target::Node(crate::sim::Address::Node(9)) };
         assert_error(
-            &|r| r.acts[0].1 = RunCommand::Inject { fault: nobody.clone(), heal_after: None },
+            &|r| r.commands[0].1 = RunCommand::Inject { fault: nobody.clone(), heal_after: None },
             "the replay is invalid",
         );
-    }
-
-    #[test]
-    fn finds_the_former_version_of_a_changed_scenario() {
-        let (was, is) = (steady(), Scenario { nodes: 3, ..steady() });
-        let (old, new) = (was.to_ron(), is.to_ron());
-        let versions = [("steady", &*new), ("other", &*old), ("steady", &*old)];
-        for scenario in [was, is] {
-            assert_eq!(
-                find_version_by_hash("steady", hash("steady", &scenario), versions.iter()),
-                Ok(scenario)
-            );
-        }
-        let changed = find_version_by_hash("steady", Digest(1), versions.iter());
-        assert_eq!(changed, Err(ReplayError::ChangedScenario("steady".to_owned())));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use super::{MOVES_MAX, Replay, ReplayError};
+use super::{REPLAY_STEPS_MAX, Replay, ReplayError};
 use crate::lab::{Seek, Session};
 use crate::sim::Instant;
 
@@ -13,7 +13,7 @@ pub struct Reopened {
     /// The run, at its saved position.
     pub session: Session,
     /// The divergence from the recorded run, if any.
-    pub parted: Option<ReplayDivergence>,
+    pub divergence: Option<ReplayDivergence>,
 }
 
 impl Reopened {
@@ -21,7 +21,7 @@ impl Reopened {
     /// differs from the recording.
     pub(crate) fn notes(&self) -> Vec<String> {
         let retired = self.session.scenario().retired_switches_note();
-        retired.into_iter().chain(self.parted.map(|parted| parted.to_string())).collect()
+        retired.into_iter().chain(self.divergence.map(|parted| parted.to_string())).collect()
     }
 }
 
@@ -53,10 +53,10 @@ impl Replay {
     /// Fails if the scenario is unknown or has changed.
     pub fn reopen(&self) -> Result<Reopened, ReplayError> {
         match self.open() {
-            Ok(session) => Ok(Reopened { session, parted: None }),
+            Ok(session) => Ok(Reopened { session, divergence: None }),
             Err(ReplayError::NotDeterministic { .. } | ReplayError::Ended { .. }) => {
                 let divergence = ReplayDivergence { by: self.clock };
-                Ok(Reopened { session: self.replay_by_time()?, parted: Some(divergence) })
+                Ok(Reopened { session: self.replay_by_time()?, divergence: Some(divergence) })
             }
             Err(error) => Err(error),
         }
@@ -66,15 +66,15 @@ impl Replay {
     /// counts depend on the engine version.
     fn replay_by_time(&self) -> Result<Session, ReplayError> {
         let mut session = self.apply_commands(Instant(u64::MAX))?;
-        session.advance_to(self.clock, MOVES_MAX);
+        session.advance_to(self.clock, REPLAY_STEPS_MAX);
 
-        let viewed_step = self.moves;
-        let furthest_step = self.reached;
+        let viewed_step = self.position_steps;
+        let furthest_step = self.frontier_steps;
         let was_rewound = viewed_step < furthest_step;
         if was_rewound {
             // Simulate up to the furthest point that the user reached, which is saved only as a
             // step count, and then rewind to the saved time.
-            while session.frontier().moves < furthest_step {
+            while session.frontier().steps < furthest_step {
                 if !session.step() {
                     break;
                 }
@@ -96,26 +96,29 @@ mod tests {
     fn a_diverging_replay_opens_by_simulated_time() {
         let text = builtin::find("steady").expect("it is there");
         let mut session = Session::new(read_scenario("steady", text).expect("it is good"), 7);
-        session.advance_to(Instant(1_000_000), MOVES_MAX);
+        session.advance_to(Instant(1_000_000), REPLAY_STEPS_MAX);
         let fault = FaultSpec::CrashStop { node: Target::Leader };
         session.apply(RunCommand::Inject { fault, heal_after: None });
-        session.advance_to(Instant(2_000_000), MOVES_MAX);
+        session.advance_to(Instant(2_000_000), REPLAY_STEPS_MAX);
         session.apply(RunCommand::Set { switch: "pre_vote".to_owned(), on: true });
-        session.advance_to(Instant(3_000_000), MOVES_MAX);
+        session.advance_to(Instant(3_000_000), REPLAY_STEPS_MAX);
         for in_past in [false, true] {
             if in_past {
                 session.seek(Seek::Time(Instant(1_500_000)));
             }
             let saved = Replay::of(&session);
             let same = saved.reopen().expect("it opens");
-            assert_eq!((same.parted, same.session.digest()), (None, session.digest()));
+            assert_eq!((same.divergence, same.session.digest()), (None, session.digest()));
             // Scale the recorded step counts, to imitate a replay from a simulator version that
             // takes fewer or more steps for the same run.
             for share in [50, 130] {
-                let (moves, reached) = (saved.moves * share / 100, saved.reached * share / 100);
-                let Reopened { session: opened, parted } =
-                    Replay { reached, moves, ..saved.clone() }.reopen().expect("it opens");
-                assert_eq!(parted, Some(ReplayDivergence { by: session.clock() }));
+                let (position_steps, frontier_steps) =
+                    (saved.position_steps * share / 100, saved.frontier_steps * share / 100);
+                let Reopened { session: opened, divergence } =
+                    Replay { frontier_steps, position_steps, ..saved.clone() }
+                        .reopen()
+                        .expect("it opens");
+                assert_eq!(divergence, Some(ReplayDivergence { by: session.clock() }));
                 assert_eq!((opened.clock(), opened.in_past()), (session.clock(), in_past));
                 assert_eq!(
                     (opened.commands(), opened.digest()),

@@ -1,5 +1,5 @@
 //! Builds the three parts of a run from a scenario: the simulated world ([`world`]), the oracles
-//! that check it ([`panel`]), and the schedule of faults and other inputs ([`journal`]).
+//! that check it ([`build_oracles`]), and the schedule of faults and other inputs ([`journal`]).
 //!
 //! A *switch* is a feature toggle that can change during a run, such as `retry` or `checksum`.
 //!
@@ -45,9 +45,9 @@ use crate::sim::kernel::faults::misconfiguration::STAGED_ROLLOUT;
 use crate::sim::model::disk::DiskSpec as SimDisk;
 use crate::sim::model::work_queue::{BULKHEAD, CAPACITY_LIMIT, DEADLINES, INBOX_FIRST, SHEDDING};
 use crate::sim::{
-    Address, Asks, CrashDurability, FaultPrimitive, Input, Instant, Latency, Network, NodeLocation,
-    Plan, Protocol, Service, Setup, Sim, Span, TimedInput, Topology, TraceLevel, TraceSink, World,
-    WorldSnapshot,
+    Address, CrashDurability, FaultPrimitive, Input, Instant, Latency, Network, NodeLocation, Plan,
+    Protocol, Recipients, Service, Setup, Sim, Span, TimedInput, Topology, TraceLevel, TraceSink,
+    World, WorldSnapshot,
 };
 use crate::workloads::health_monitor::ProbedSystem;
 use crate::workloads::{Actor, Monitor, Probe, RegisterClient, RegisterSpec, With, WorkloadSpec};
@@ -144,7 +144,7 @@ pub(super) fn world_with_workload<P: Protocol>(
     };
     let clients = scenario
         .workload
-        .clients(scenario.nodes, protocol.calls(), client_mechanisms)
+        .clients(scenario.nodes, protocol.request_routing(), client_mechanisms)
         .into_iter()
         .map(|client| Actor::Register(connect_to_monitors(client, scenario)))
         .collect();
@@ -173,7 +173,7 @@ fn world_with_clients<P: Protocol>(
         topology: Topology::new(locations_and_versions(scenario)),
         network: network(&scenario.network),
         service: service_model(scenario),
-        disk: SimDisk { sync: latency(&scenario.disk.sync), mood: scenario.disk.mood },
+        disk: SimDisk { sync: latency(&scenario.disk.sync), durability: scenario.disk.durability },
         protocol,
         seed: if is_scripted { script::SEED } else { seed },
     };
@@ -194,7 +194,7 @@ fn world_with_clients<P: Protocol>(
 fn probed_system<P: Protocol>(protocol: &P, scenario: &Scenario) -> ProbedSystem {
     if P::SERVICES {
         ProbedSystem::Services
-    } else if protocol.calls().asks == Asks::All {
+    } else if protocol.request_routing().recipients == Recipients::All {
         ProbedSystem::Chain
     } else if matches!(scenario.protocol, ProtocolSpec::Paxos(_) | ProtocolSpec::Swim(_)) {
         ProbedSystem::ReadOnly
@@ -225,13 +225,13 @@ fn service_model(scenario: &Scenario) -> Service {
     let Some(spec) = &scenario.service else { return Service::default() };
     let is_enabled = |mechanism| scenario.mechanisms.contains(&mechanism);
     Service {
-        call: spec.time,
+        request_time: spec.time,
         message: spec.message,
-        room: spec.queue as usize,
+        queue_capacity: spec.queue as usize,
         shedding: is_enabled(Mechanism::LoadShedding),
         bulkhead: is_enabled(Mechanism::Bulkhead),
         deadlines: is_enabled(Mechanism::Deadlines),
-        patience: scenario.workload.patience(),
+        client_timeout: scenario.workload.attempt_timeout(),
     }
 }
 
@@ -252,14 +252,14 @@ fn connect_to_monitors(client: RegisterClient, scenario: &Scenario) -> RegisterC
 }
 
 /// Creates the oracles that check a scenario.
-pub fn panel(scenario: &Scenario) -> OracleSet {
+pub fn build_oracles(scenario: &Scenario) -> OracleSet {
     let tolerated_down_nodes = match scenario.protocol {
         // Require these two protocols to make progress only while all nodes are up. With a node
         // down they stay safe, but may commit very little.
         ProtocolSpec::ThreePhaseCommit(_) | ProtocolSpec::PrimaryBackup(_) => 0,
-        _ => scenario.bound().down,
+        _ => scenario.bound().crashed,
     };
-    OracleSet::new(&bounds(scenario), scenario.nodes, &judged(scenario))
+    OracleSet::new(&bounds(scenario), scenario.nodes, &checked_properties(scenario))
         .with_tolerance(tolerated_down_nodes)
         .with_facts(facts_for_oracles(scenario))
 }
@@ -283,7 +283,7 @@ fn facts_for_oracles(scenario: &Scenario) -> ScenarioFacts {
     };
     ScenarioFacts {
         first_request: Instant::ZERO + start,
-        wipes_disks: scenario.disk.mood == CrashDurability::Wiped,
+        wipes_disks: scenario.disk.durability == CrashDurability::Wiped,
         starts_without_gossip,
         hashes_operations,
         has_independent_orders,
@@ -298,13 +298,15 @@ impl Scenario {
 
     /// Returns the latency SLO, if the scenario is checked against one.
     pub(crate) fn slo(&self) -> Option<Span> {
-        judged(self).contains(&latency_slo::KIND.property).then_some(self.bounds.on_time)
+        checked_properties(self)
+            .contains(&latency_slo::KIND.property)
+            .then_some(self.bounds.on_time)
     }
 }
 
 /// Lists the properties that are checked in a scenario.
-pub fn judged(scenario: &Scenario) -> Vec<&'static str> {
-    let mut properties = scenario.protocol.entry().judged.to_vec();
+pub fn checked_properties(scenario: &Scenario) -> Vec<&'static str> {
+    let mut properties = scenario.protocol.entry().properties.to_vec();
     if scenario.service.is_some() {
         properties.extend(OF_LOAD);
     }
@@ -312,7 +314,7 @@ pub fn judged(scenario: &Scenario) -> Vec<&'static str> {
         properties.extend(OF_MONITORS);
     }
     let has_queue = scenario.service_graph().is_some_and(|graph| {
-        graph.parts.iter().any(|service| service.spec.message_queue.is_some())
+        graph.services.iter().any(|service| service.spec.message_queue.is_some())
     });
     properties.extend(delivery_properties(&scenario.protocol, has_queue));
     properties
@@ -461,7 +463,7 @@ pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) ->
     // A `Turn` overrides a switch on some nodes. A file may call the switch by its display name, so
     // convert that name to the id.
     for (_, primitive) in &mut plan.steps {
-        if let FaultPrimitive::Turn { switch: Some(switch), .. } = primitive {
+        if let FaultPrimitive::OverrideSwitch { switch: Some(switch), .. } = primitive {
             *switch = setting_id(switch).to_owned();
         }
     }
@@ -480,7 +482,7 @@ pub fn bounds(scenario: &Scenario) -> Bounds {
         progress_within: scenario.bounds.progress_within,
         lag: scenario.bounds.lag,
         backlog: drain_time(scenario),
-        epoch: scenario.protocol.entry().words.epoch,
+        epoch: scenario.protocol.entry().terminology.epoch,
     }
 }
 
@@ -545,7 +547,7 @@ pub(crate) fn locations_and_versions(scenario: &Scenario) -> Vec<NodeLocation> {
 fn version(spec: &VersionsSpec, node_index: usize) -> &str {
     match spec {
         VersionsSpec::Same(version) => version,
-        VersionsSpec::InTurn(versions) => &versions[node_index % versions.len()],
+        VersionsSpec::RoundRobin(versions) => &versions[node_index % versions.len()],
         VersionsSpec::Staggered { new, updated, .. } if node_index < usize::from(*updated) => new,
         VersionsSpec::Staggered { old, .. } => old,
     }

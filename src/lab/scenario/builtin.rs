@@ -1,8 +1,10 @@
 //! The built-in scenarios, by name.
 //!
-//! To add one, put its file under `assets/scenarios` and list it here in alphabetical order. To
-//! change a released one, put its old text first in `FORMER`, and count it in `revisions`. If only
-//! its title changes, add the old title to `assets/scenarios/former/titles.txt` instead.
+//! To add one, put its file under `assets/scenarios`, and list it here in alphabetical order.
+//! `cargo test` then prints its line for `assets/scenarios/ids.txt`.
+//!
+//! Stored replays name a scenario by that id. So to change more than its title or comments, put its
+//! old text first in `FORMER`, count it in `revisions`, and add `@RELEASE` to its name in `ids.txt`.
 
 use crate::lab::parse::name_lookup;
 use crate::protocols::{Entry, PROTOCOLS, raft};
@@ -229,9 +231,8 @@ pub const SCENARIOS: &[(&str, &str)] = scenarios![
     "basics" / "votes-then-stop",
 ];
 
-/// Earlier released versions of built-in scenarios, as (name, text) pairs, with the most recently
-/// replaced first. Old replays, files and `--set` paths may refer to them. A test fails if a
-/// released version is missing.
+/// Former revisions of built-in scenarios, as (name, text) pairs, with the most recently replaced
+/// first. Stored replays and files may refer to them.
 pub const FORMER: &[(&str, &str)] = scenarios![
     "former/5ce52f9c" / "facebook-2021",
     "former/5ce52f9c" / "gossip-s7-lie-signed",
@@ -252,12 +253,6 @@ pub const FORMER: &[(&str, &str)] = scenarios![
     "former" / "two-phase-commit-steady",
     "former" / "facebook-2021",
 ];
-
-/// Returns a built-in scenario's original title, if a later release changed it.
-pub(crate) fn former_title(name: &str) -> Option<&'static str> {
-    let mut lines = include_str!("../../../assets/scenarios/former/titles.txt").lines();
-    lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '))
-}
 
 /// A commented service graph scenario for users to copy as a template.
 pub const START: &str = include_str!("../../../assets/start/mesh.ron");

@@ -89,9 +89,10 @@ impl CustomProtocol {
     fn oracle_kinds(&self, scenario: &Scenario) -> Vec<&'static Kind> {
         let client_properties = [available::KIND.property, latency_slo::KIND.property];
         let protocol_independent = [&client_properties[..], OF_LOAD, &OF_MONITORS].concat();
-        let inherited = build_simulation::judged(scenario).into_iter().filter(|property| {
-            protocol_independent.contains(property) && self.oracle(property).is_none()
-        });
+        let inherited =
+            build_simulation::checked_properties(scenario).into_iter().filter(|property| {
+                protocol_independent.contains(property) && self.oracle(property).is_none()
+            });
         self.oracles.iter().copied().chain(inherited.filter_map(oracles::find)).collect()
     }
 }
@@ -111,10 +112,13 @@ pub(crate) fn world_and_oracles(
     sink: &mut TraceSink,
 ) -> (Box<dyn Sim>, OracleSet) {
     let Some(custom) = custom else {
-        return (build_simulation::world(scenario, seed, sink), build_simulation::panel(scenario));
+        return (
+            build_simulation::world(scenario, seed, sink),
+            build_simulation::build_oracles(scenario),
+        );
     };
     let kinds = custom.oracle_kinds(scenario);
     let oracles =
         OracleSet::from_kinds(&build_simulation::bounds(scenario), scenario.nodes, &kinds);
-    ((custom.world)(scenario, seed, sink), oracles.with_tolerance(scenario.bound().down))
+    ((custom.world)(scenario, seed, sink), oracles.with_tolerance(scenario.bound().crashed))
 }

@@ -55,7 +55,7 @@ pub(super) fn progress_within(scenario: &Scenario) -> Span {
 /// Returns how long a protocol that serves requests may need to do so again, after it has lost as
 /// many nodes as it tolerates.
 fn recovery_time(scenario: &Scenario, nodes: u16) -> Span {
-    let down = u64::from(scenario.bound().down);
+    let down = u64::from(scenario.bound().crashed);
     let attempt = attempt_timeout(scenario);
     // A client tries one node after another, and each crashed one costs it a timeout.
     let search = periods(down + 1, attempt);
@@ -128,7 +128,7 @@ fn swim_wait(swim: &Swim) -> Span {
     let by_probes = passes * u64::from(swim.nodes - 1);
     let doublings = swim.log();
     let by_gossip = SWIM_GOSSIP_PERIODS * doublings;
-    let suspicion_periods = swim.patience();
+    let suspicion_periods = swim.suspicion_timeout();
     periods(suspicion_periods + by_probes.max(by_gossip), swim.spec.period)
 }
 
@@ -136,7 +136,7 @@ fn swim_wait(swim: &Swim) -> Span {
 /// one turn for each earlier participant, and then leads two rounds as backup coordinator.
 fn termination_time(spec: &ThreePhaseCommitSpec, nodes: u16) -> Span {
     // The earlier participants are all nodes except the coordinator and the last participant.
-    let turns = periods(u64::from(nodes.saturating_sub(2)), spec.turn);
+    let turns = periods(u64::from(nodes.saturating_sub(2)), spec.takeover_stagger);
     let takeover = *spec.vote_timeout.0.end() + *spec.decision_timeout.0.end() + turns;
     takeover + periods(2, *spec.reply_timeout.0.end())
 }

@@ -223,7 +223,7 @@ impl fmt::Display for Expectation {
         let is_liveness = severity(self.property()) == Some(Severity::Stall);
         let variant = match self {
             Expectation::Deviation(_) if is_liveness => "Interrupted",
-            _ => self.word(),
+            _ => self.name(),
         };
         write!(f, "{variant}({:?})", self.property())
     }
@@ -282,7 +282,7 @@ impl Expectation {
             Expectation::Violated(_) => verdict.state == State::Violated,
             Expectation::Stalled(_) => verdict.state == State::Stalled || verdict.is_interrupted(),
             // For a liveness property, `Deviation` is how `Interrupted` is stored.
-            Expectation::Deviation(_) if verdict.grade == Severity::Stall => {
+            Expectation::Deviation(_) if verdict.severity == Severity::Stall => {
                 verdict.is_interrupted()
             }
             Expectation::Deviation(_) => verdict.count > 0,
@@ -295,8 +295,8 @@ mod tests {
     use super::*;
 
     fn verdict(state: State, count: u64) -> Verdict {
-        let (property, grade) = ("progress", Severity::Stall);
-        Verdict { property, grade, state, at: None, first: None, count }
+        let (property, severity) = ("progress", Severity::Stall);
+        Verdict { property, severity, state, at: None, first: None, count }
     }
 
     #[test]

@@ -8,8 +8,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    BoundsSpec, CellSpec, DiskSpec, Expectation, LatencySpec, Mechanism, MonitorSpec, NetworkSpec,
-    PlannedFault, PlannedSwitch, ProtocolSpec, Scenario, ServiceSpec, TopologySpec, VersionsSpec,
+    BoundsSpec, CapacitySpec, CellSpec, DiskSpec, Expectation, LatencySpec, Mechanism, MonitorSpec,
+    NetworkSpec, PlannedFault, PlannedSwitch, ProtocolSpec, Scenario, TopologySpec, VersionsSpec,
     WorkloadSpec, default_duration, default_mechanisms, deserialize_node_count, retired_switches,
     slo,
 };
@@ -39,15 +39,13 @@ pub(super) struct Written {
     #[serde(default)]
     disk: DiskSpec,
     #[serde(default)]
-    service: Option<ServiceSpec>,
+    service: Option<CapacitySpec>,
     #[serde(default)]
     workload: WorkloadSpec,
     #[serde(default)]
     monitors: Vec<MonitorSpec>,
     #[serde(default = "default_mechanisms")]
     mechanisms: Vec<Mechanism>,
-    // Skip this field when it is empty, so that scenarios that do not use it keep the hash stored
-    // in their replay tokens.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     switches: Vec<PlannedSwitch>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -93,7 +93,7 @@ pub fn read_described(name: &str, text: &str) -> Result<ScenarioFile, Report> {
 
     // Parse the scenario and the what-ifs separately, each from a copy of the text in which the
     // other is blanked out.
-    let scenario_text = blank_out(text, |offset| field.contains(&offset));
+    let scenario_text = source_map::blank_out(text, |offset| field.contains(&offset));
     if let Some(duplicate) = source_map::locate_field(&scenario_text, WHAT_IF_FIELD) {
         let field_name = duplicate.field.start..duplicate.field.start + WHAT_IF_FIELD.len();
         let wording =
@@ -102,7 +102,7 @@ pub fn read_described(name: &str, text: &str) -> Result<ScenarioFile, Report> {
     }
     let scenario = read(name, text, &scenario_text)?;
 
-    let what_if_text = blank_out(text, |offset| !value.contains(&offset));
+    let what_if_text = source_map::blank_out(text, |offset| !value.contains(&offset));
     let changes: Named<Expectation> = parse::read_part(name, text, &what_if_text)?;
     let what_if =
         build_what_ifs(&scenario, &changes).map_err(|problem| problem.report(name, text))?;
@@ -115,7 +115,7 @@ fn read(name: &str, text: &str, part: &str) -> Result<Scenario, Report> {
     resolve_service_graph::infer_node_count(&mut scenario, name, text)?;
     // If several properties share a name, pick the one that this protocol's oracles check.
     for expectation in &mut scenario.expect {
-        expectation.resolve(scenario.protocol.entry().judged);
+        expectation.resolve(scenario.protocol.entry().properties);
     }
     scenario.check().map_err(|problem| problem.report(name, text))?;
 
@@ -127,19 +127,6 @@ fn read(name: &str, text: &str, part: &str) -> Result<Scenario, Report> {
         scenario.bounds.progress_within = default_bound::progress_within(&scenario);
     }
     Ok(scenario)
-}
-
-/// Replaces the bytes selected by `is_blanked` with spaces, preserving offsets and line numbers.
-fn blank_out(text: &str, is_blanked: impl Fn(usize) -> bool) -> String {
-    let mut result = String::with_capacity(text.len());
-    for (offset, c) in text.char_indices() {
-        if is_blanked(offset) && c != '\n' {
-            result.extend(std::iter::repeat_n(' ', c.len_utf8()));
-        } else {
-            result.push(c);
-        }
-    }
-    result
 }
 
 /// Builds a variant of `scenario` for each entry of the file's `what_if` map. Fails if an entry
@@ -173,7 +160,7 @@ fn build_what_if(
     })?;
 
     changed.expect.push(expectation.clone());
-    changed.expect[0].resolve(changed.protocol.entry().judged);
+    changed.expect[0].resolve(changed.protocol.entry().properties);
     // Validate the new expectation, and report any error at its property name in the what-if.
     let property_path = vec![Field(WHAT_IF_FIELD), Entry(index), Item(0)];
     changed.check().map_err(|problem| Problem { path: property_path, ..problem })?;

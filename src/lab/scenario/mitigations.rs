@@ -1,11 +1,8 @@
 //! The changes of settings that often mitigate an outage in a service graph, in the syntax of
 //! `--set`: `api.db.pool = 20`.
-//!
-//! Some fields have older names in the code than in a file. The text of each suggestion shows the
-//! name in a file: `tries` is `attempts`, for example. A service's `needs` are its dependencies.
 
 use crate::mechanisms::load_balancer::Balancer;
-use crate::protocols::mesh::{MeshSpec, NeedSpec, PartSpec, Stale};
+use crate::protocols::mesh::{DependencySpec, MeshSpec, ServiceSpec, Stale};
 use crate::sim::Span;
 
 /// Default number of workers per service.
@@ -18,14 +15,14 @@ pub(super) const SHORT_QUEUE: u32 = 20;
 pub(crate) fn candidates(spec: &MeshSpec) -> Vec<String> {
     let mut mitigations = Vec::new();
     let mut disabled_retries = Vec::new();
-    for (name, service) in spec.parts.iter() {
+    for (name, service) in spec.services.iter() {
         let has_pools = !is_traffic_source(service);
-        for (callee, dependency) in service.needs.iter() {
+        for (callee, dependency) in service.depends_on.iter() {
             // Double a connection pool that the scenario has made smaller than the default.
-            if has_pools && dependency.pool < NeedSpec::default().pool {
+            if has_pools && dependency.pool < DependencySpec::default().pool {
                 mitigations.push(format!("{name}.{callee}.pool = {}", dependency.pool * 2));
             }
-            if dependency.tries > 1 {
+            if dependency.attempts > 1 {
                 disabled_retries.push(format!("{name}.{callee}.attempts = 1"));
             }
         }
@@ -37,7 +34,7 @@ pub(crate) fn candidates(spec: &MeshSpec) -> Vec<String> {
                 mitigations.push(format!("{name}.queue = {SHORT_QUEUE}"));
             }
         }
-        if let Some(cache) = &service.keeps {
+        if let Some(cache) = &service.cache {
             let other_policy = if cache.stale == Stale::Serve { "Refuse" } else { "Serve" };
             mitigations.push(format!("{name}.cache.stale = {other_policy}"));
         }
@@ -53,14 +50,14 @@ pub(crate) fn candidates(spec: &MeshSpec) -> Vec<String> {
 
 /// Lists overrides that turn off or reduce the service's risky settings: those known to amplify a
 /// small fault into an outage.
-fn amplification_fixes(spec: &MeshSpec, name: &str, service: &PartSpec) -> Vec<String> {
+fn amplification_fixes(spec: &MeshSpec, name: &str, service: &ServiceSpec) -> Vec<String> {
     let mut fixes = Vec::new();
     let probe_settings = shallow_probe_settings(name, service);
     if !probe_settings.is_empty() {
         fixes.push(probe_settings.join(", "));
     }
     // A health check that sends a real request fails at every instance if a dependency fails.
-    if service.check.sends_request() && !service.needs.0.is_empty() {
+    if service.effective_check().sends_request && !service.depends_on.0.is_empty() {
         fixes.push(format!("{name}.health_check.sends_request = false"));
     }
     // A liveness probe that begins before startup has finished can restart a healthy instance.
@@ -76,8 +73,8 @@ fn amplification_fixes(spec: &MeshSpec, name: &str, service: &PartSpec) -> Vec<S
         let longer = Span(queue.visibility_timeout.0 * 4);
         fixes.push(format!("{name}.message_queue.visibility_timeout = {longer}"));
     }
-    for (callee_name, dependency) in service.needs.iter() {
-        if let Some(callee) = spec.parts.get(callee_name) {
+    for (callee_name, dependency) in service.depends_on.iter() {
+        if let Some(callee) = spec.services.get(callee_name) {
             let path = format!("{name}.{callee_name}");
             fixes.extend(dependency_fixes(&path, service, dependency, callee));
         }
@@ -87,12 +84,12 @@ fn amplification_fixes(spec: &MeshSpec, name: &str, service: &PartSpec) -> Vec<S
 
 /// Lists the overrides that make a service's health check and liveness probe independent of its
 /// dependencies and its workers.
-fn shallow_probe_settings(name: &str, service: &PartSpec) -> Vec<String> {
+fn shallow_probe_settings(name: &str, service: &ServiceSpec) -> Vec<String> {
     let mut settings = Vec::new();
-    if !service.check.dependencies().is_empty() {
+    if !service.effective_check().depends_on.is_empty() {
         settings.push(format!("{name}.health_check.depends_on = []"));
     }
-    if service.check.uses_worker {
+    if service.effective_check().uses_worker {
         settings.push(format!("{name}.health_check.uses_worker = false"));
     }
     if let Some(probe) = &service.liveness {
@@ -109,9 +106,9 @@ fn shallow_probe_settings(name: &str, service: &PartSpec) -> Vec<String> {
 /// Like `amplification_fixes`, for the dependency at `path`, such as `api.db`.
 fn dependency_fixes(
     path: &str,
-    caller: &PartSpec,
-    dependency: &NeedSpec,
-    callee: &PartSpec,
+    caller: &ServiceSpec,
+    dependency: &DependencySpec,
+    callee: &ServiceSpec,
 ) -> Vec<String> {
     let mut fixes = Vec::new();
     if dependency.hold_connection {
@@ -129,13 +126,13 @@ fn dependency_fixes(
     // covers all attempts lets the service drop such a request.
     let has_long_queue = callee.queue / 10 > callee.workers;
     if is_traffic_source(caller) && has_long_queue && dependency.deadline.is_none() {
-        let all_attempts = Span(dependency.timeout.0 * u64::from(dependency.tries));
+        let all_attempts = Span(dependency.timeout.0 * u64::from(dependency.attempts));
         fixes.push(format!("{path}.deadline = {all_attempts}"));
     }
     fixes
 }
 
 /// Returns whether an entry of the graph is a group of external users, which has a request rate.
-const fn is_traffic_source(entry: &PartSpec) -> bool {
-    entry.calls.is_some()
+const fn is_traffic_source(entry: &ServiceSpec) -> bool {
+    entry.rate.is_some()
 }

@@ -14,6 +14,7 @@ pub(crate) mod expectations;
 mod file_form;
 pub(crate) mod file_with_what_ifs;
 pub(crate) mod headless_run;
+pub(crate) mod ids;
 pub(crate) mod ineffective_settings;
 pub(crate) mod mitigations;
 pub mod overrides;
@@ -71,7 +72,7 @@ pub struct Scenario {
     /// Disk latency and durability.
     pub disk: DiskSpec,
     /// Service times and queue capacity of the nodes. If omitted, processing takes no time.
-    pub service: Option<ServiceSpec>,
+    pub service: Option<CapacitySpec>,
     /// The clients and their requests.
     pub workload: WorkloadSpec,
     /// External monitors that check the nodes' health.
@@ -179,9 +180,9 @@ pub enum VersionsSpec {
     /// All nodes run the same version: `Same("1.0")`.
     Same(String),
     /// Versions are assigned to nodes round-robin, which can keep any one version from running on a
-    /// majority. Example: `InTurn(["1.0", "1.1", "2.0"])`.
-    #[serde(rename(deserialize = "RoundRobin"), alias = "InTurn")]
-    InTurn(Vec<String>),
+    /// majority. Example: `RoundRobin(["1.0", "1.1", "2.0"])`.
+    #[serde(alias = "InTurn")]
+    RoundRobin(Vec<String>),
     /// A partial rollout, in which the first nodes run the new version.
     Staggered {
         /// The version being replaced.
@@ -259,20 +260,24 @@ pub struct DiskSpec {
     /// Time until a write is durable (fsync latency).
     pub sync: LatencySpec,
     /// The durability mode, which determines which writes a crash loses.
-    #[serde(rename(deserialize = "durability"), alias = "mood")]
-    pub mood: CrashDurability,
+    #[serde(alias = "mood")]
+    pub durability: CrashDurability,
 }
 
 impl Default for DiskSpec {
     fn default() -> DiskSpec {
-        DiskSpec { sync: LatencySpec::Fixed(Span::micros(500)), mood: CrashDurability::Durable }
+        DiskSpec {
+            sync: LatencySpec::Fixed(Span::micros(500)),
+            durability: CrashDurability::Durable,
+        }
     }
 }
 
 /// A node's service times and queue capacity in the absence of faults.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct ServiceSpec {
+#[serde(rename = "ServiceSpec")]
+pub struct CapacitySpec {
     /// Service time per client request.
     pub time: Span,
     /// Time that a node takes to process a message from another node. Defaults to zero. A message
@@ -282,9 +287,9 @@ pub struct ServiceSpec {
     pub queue: u32,
 }
 
-impl Default for ServiceSpec {
-    fn default() -> ServiceSpec {
-        ServiceSpec { time: Span::millis(2), message: Span::ZERO, queue: 64 }
+impl Default for CapacitySpec {
+    fn default() -> CapacitySpec {
+        CapacitySpec { time: Span::millis(2), message: Span::ZERO, queue: 64 }
     }
 }
 
@@ -405,7 +410,7 @@ impl Expectation {
     }
 
     /// Returns the name of this `Expectation` variant, such as `Held`.
-    pub const fn word(&self) -> &'static str {
+    pub const fn name(&self) -> &'static str {
         match self {
             Expectation::Held(_) => "Held",
             Expectation::Violated(_) => "Violated",

@@ -14,17 +14,11 @@ use std::ops::Range;
 use super::script::USER_FAULT_PREFIX;
 use super::setting_path::{OmittedField, ROOT, TokenizedScenario};
 use super::{Scenario, default_bound, slo};
-#[doc(hidden)]
-pub use crate::compat::types::lab_scenario_overrides::*;
 use crate::lab::parse;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::parse::translate_ron_errors::{EXPECTED_STRING, Wording, same_name};
 use crate::lab::parse::{Problem, spellings};
 use crate::protocols::ProtocolSpec;
-
-const SERVICE_TIME: &str = "service_time";
-/// The legacy name for `service_time`.
-const LEGACY_SERVICE_TIME: &str = "takes";
 
 /// An error from applying a setting override, such as `api.db.pool = 20`, to a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -214,11 +208,11 @@ enum Refusal {
 
 /// Lists the other meanings of a short path in a service graph, where names can collide. In
 /// `api.queue`, `api` may be a fault instead of a service, and `queue` may be a dependency (listed
-/// in `needs`) instead of a field.
+/// in `depends_on`) instead of a field.
 fn explicit_paths(scenario: &Scenario, path: &str) -> Vec<String> {
     match path.split_once('.') {
         Some((service, dependency)) if scenario.is_service_graph() => {
-            vec![format!("faults.{path}"), format!("{service}.needs.{dependency}")]
+            vec![format!("faults.{path}"), format!("{service}.depends_on.{dependency}")]
         }
         _ => Vec::new(),
     }
@@ -237,7 +231,7 @@ fn replace_value(scenario: &Scenario, path: &str, value: &str) -> Result<Scenari
     if let ProtocolSpec::Mesh(spec) = &changed.protocol
         && changed.nodes == scenario.nodes
     {
-        changed.nodes = spec.parts.nodes();
+        changed.nodes = spec.services.nodes();
     }
     Ok(changed)
 }
@@ -307,15 +301,13 @@ impl<'a> Edit<'a> {
     ) -> Result<Edit<'a>, Wording> {
         let mut at = ROOT;
         let mut nested_fields = names;
-        for &written_name in names {
+        for &name in names {
             // An optional setting that is `None` has no fields to enter.
             if at != ROOT && tokenized.is_none(at) {
                 break;
             }
             nested_fields = &nested_fields[1..];
 
-            let is_service_time = means_service_time(tokenized, at, written_name);
-            let name = if is_service_time { SERVICE_TIME } else { written_name };
             // If more names follow, the first must select a value that has fields.
             let found = if at == ROOT && names.len() > 1 {
                 tokenized.enter_group(name)
@@ -323,12 +315,7 @@ impl<'a> Edit<'a> {
                 tokenized.enter(at, name)
             };
 
-            // A search for `service_time` also finds the legacy field, which must not be set.
-            let is_legacy_field =
-                |value| is_service_time && field_name(tokenized, value) != SERVICE_TIME;
-            if let Ok(value) = found
-                && !is_legacy_field(value)
-            {
+            if let Ok(value) = found {
                 at = value;
                 continue;
             }
@@ -336,8 +323,7 @@ impl<'a> Edit<'a> {
             if let Some(OmittedField { name, offset }) = tokenized.omitted_field(at, name) {
                 return Ok(Edit { range: offset..offset, new_field: Some(name), nested_fields });
             }
-            // Something other than a service may have a field `takes`, and no `service_time`.
-            at = found.or_else(|_| tokenized.enter(at, written_name))?;
+            at = found?;
         }
         Ok(Edit { range: tokenized.range(at), new_field: None, nested_fields })
     }
@@ -353,19 +339,6 @@ impl<'a> Edit<'a> {
         }
         [&ron[..self.range.start], &replacement, &ron[self.range.end..]].concat()
     }
-}
-
-/// Returns the name of the field whose value starts at the token `value`.
-fn field_name<'a>(tokenized: &'a TokenizedScenario<'_>, value: usize) -> &'a str {
-    // The name and its colon are the two tokens before the value.
-    tokenized.token_text(value - 2)
-}
-
-/// Returns whether `name` is either name for the service time of the value at token `at`. A service
-/// has both fields, and ignores `takes` if `service_time` is set, so an override sets the latter.
-fn means_service_time(tokenized: &TokenizedScenario<'_>, at: usize, name: &str) -> bool {
-    let is_either_name = name == LEGACY_SERVICE_TIME || same_name(name, SERVICE_TIME);
-    at != ROOT && is_either_name && tokenized.field(at, LEGACY_SERVICE_TIME).is_some()
 }
 
 #[cfg(test)]
@@ -385,7 +358,7 @@ mod tests {
         let changed = set(&mesh, "api.db.pool = 20, api.copies=8").expect("both are there");
         assert_eq!(changed.nodes, mesh.nodes + 4);
         let ProtocolSpec::Mesh(spec) = &changed.protocol else { panic!("it stays a mesh") };
-        assert_eq!(spec.parts.0[2].1.needs.0[0].1.pool, 20);
+        assert_eq!(spec.services.0[2].1.depends_on.0[0].1.pool, 20);
         for good in [
             "web.check.asks = [api], web.check.every = 1s",
             "users.calls = 200/s",

@@ -22,7 +22,7 @@ use crate::lab::parse::{Problem, Report, source_map};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::config_value_types::PerTime;
 use crate::protocols::mesh::{
-    InvalidGraph, Kind, MeshSpec, NeedSpec, PathSegment, ResolvedService, ServiceGraph,
+    DependencySpec, InvalidGraph, Kind, MeshSpec, PathSegment, ResolvedService, ServiceGraph,
 };
 use crate::sim::{Address, Op, Span};
 use crate::workloads::{CalledService, Users};
@@ -123,7 +123,7 @@ impl Names {
     }
 
     /// Replaces the addresses in a text with names: `n4 is slow` becomes `db is slow`.
-    pub fn tell(&self, text: &str) -> String {
+    pub fn substitute_names(&self, text: &str) -> String {
         if self.is_empty() {
             return text.to_owned();
         }
@@ -165,21 +165,21 @@ impl Scenario {
     /// Returns the number of services, or `None` if the scenario is not a service graph.
     pub fn services(&self) -> Option<usize> {
         let ProtocolSpec::Mesh(spec) = &self.protocol else { return None };
-        Some(spec.parts.iter().filter(|(_, part)| part.calls.is_none()).count())
+        Some(spec.services.iter().filter(|(_, part)| part.rate.is_none()).count())
     }
 
     /// Lists the first instance of each service of a service graph.
     pub(crate) fn first_instances(&self) -> Vec<Address> {
         let ProtocolSpec::Mesh(spec) = &self.protocol else { return Vec::new() };
-        let parts = ServiceGraph::new(spec).parts.into_iter().filter(|part| !part.is_outside());
-        parts.map(|part| Address::Node(part.first)).collect()
+        let parts = ServiceGraph::new(spec).services.into_iter().filter(|part| !part.is_outside());
+        parts.map(|part| Address::Node(part.first_instance)).collect()
     }
 
     /// Returns the number of clients.
     pub fn clients(&self) -> u16 {
         match &self.protocol {
             ProtocolSpec::Mesh(spec) => {
-                let sources = spec.parts.iter().filter(|(_, part)| part.calls.is_some());
+                let sources = spec.services.iter().filter(|(_, part)| part.rate.is_some());
                 sources.count() as u16
             }
             _ => self.workload.count(),
@@ -202,7 +202,7 @@ pub(crate) fn infer_node_count(
     let ProtocolSpec::Mesh(spec) = &scenario.protocol else {
         return Err(parse::missing_field_report(name, text, "nodes"));
     };
-    scenario.nodes = spec.parts.nodes();
+    scenario.nodes = spec.services.nodes();
     Ok(())
 }
 
@@ -213,7 +213,7 @@ pub(crate) fn resolve_targets(scenario: &Scenario, fault: &FaultSpec) -> FaultSp
         return fault.clone();
     }
     let names = Names::of(scenario);
-    fault.clone().aimed(|target| match target {
+    fault.clone().with_resolved_targets(|target| match target {
         Target::Named(written) => Some(resolve_names(&names, written)),
         _ => None,
     })
@@ -278,7 +278,7 @@ pub(super) fn unknown_target(
 fn first_unresolved_name(fault: &FaultSpec) -> Option<String> {
     // `aimed` serves only to visit every target. Its callback is an `Fn`, hence the cell.
     let first = OnceCell::new();
-    let _ = fault.clone().aimed(|target| {
+    let _ = fault.clone().with_resolved_targets(|target| {
         if let Target::Named(unknown) = target {
             first.get_or_init(|| unknown[0].clone());
         }
@@ -310,36 +310,36 @@ pub(crate) fn validate_graph(spec: &MeshSpec) -> Checked {
 
 /// Creates one client for each traffic source.
 pub(crate) fn users(graph: &ServiceGraph) -> Vec<Users> {
-    let sources = graph.parts.iter().filter(|part| part.is_outside());
+    let sources = graph.services.iter().filter(|part| part.is_outside());
     sources.map(|source| client(graph, source)).collect()
 }
 
 /// Creates the client that sends the requests of one traffic source.
 fn client(graph: &ServiceGraph, source: &ResolvedService) -> Users {
-    let request_gap = source.spec.calls.map_or(Span::LONGEST, PerTime::gap);
+    let request_gap = source.spec.rate.map_or(Span::LONGEST, PerTime::gap);
 
     let mut services = Vec::new();
-    for (index, &callee) in source.needs.iter().enumerate() {
-        services.push(called_service(source.need(index), &graph.parts[callee]));
+    for (index, &callee) in source.dependencies.iter().enumerate() {
+        services.push(called_service(source.need(index), &graph.services[callee]));
     }
 
     let mut request_mix = Vec::new();
-    let shares_by_type = &source.spec.asks;
+    let shares_by_type = &source.spec.mix;
     for (name, share) in shares_by_type.iter() {
         if let Some(index) = graph.kinds.iter().position(|kind| kind == name) {
             // Named request types are numbered from 1. Each share is in parts per million.
             request_mix.push((Kind(index as u8 + 1).op(), share.as_ppm()));
         }
     }
-    Users::new(source.first, request_gap, services, request_mix)
+    Users::new(source.first_instance, request_gap, services, request_mix)
 }
 
-fn called_service(dependency: &NeedSpec, callee: &ResolvedService) -> CalledService {
+fn called_service(dependency: &DependencySpec, callee: &ResolvedService) -> CalledService {
     CalledService {
-        copies: callee.load_balancer(),
-        within: callee.spec.check.within(),
+        balancer: callee.load_balancer(),
+        within: callee.spec.report_timeout(),
         timeout: dependency.timeout,
-        times: dependency.times.split(),
+        times: dependency.per_request.split(),
         optional: dependency.optional,
         retry: dependency.retry(),
         breaker: dependency.breaker(),
@@ -349,17 +349,17 @@ fn called_service(dependency: &NeedSpec, callee: &ResolvedService) -> CalledServ
 /// Returns an upper bound on how long a client waits for one request, including retries.
 pub(super) fn client_deadline(spec: &MeshSpec) -> Span {
     let mut longest = Span::ZERO;
-    for (_, source) in spec.parts.iter().filter(|(_, part)| part.calls.is_some()) {
-        let waits = source.needs.iter().map(|(_, dependency)| longest_wait(dependency));
+    for (_, source) in spec.services.iter().filter(|(_, part)| part.rate.is_some()) {
+        let waits = source.depends_on.iter().map(|(_, dependency)| longest_wait(dependency));
         longest = longest.max(waits.fold(Span::ZERO, |sum, wait| sum + wait));
     }
     longest
 }
 
 /// Returns an upper bound on how long a call to one dependency takes, including retries.
-fn longest_wait(dependency: &NeedSpec) -> Span {
-    let attempts = dependency.tries;
-    let first_retry_delay = dependency.wait;
+fn longest_wait(dependency: &DependencySpec) -> Span {
+    let attempts = dependency.attempts;
+    let first_retry_delay = dependency.retry_delay;
     let timeouts = dependency.timeout.0.saturating_mul(u64::from(attempts));
     // The delay at most doubles with each retry, so the delays add up to less than 2^attempts times
     // the first. The exponent is capped to keep the shift in range.

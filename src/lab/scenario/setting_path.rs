@@ -15,15 +15,27 @@ use crate::lab::parse::source_map::{Kind, Token};
 use crate::lab::parse::translate_ron_errors::{Wording, did_you_mean, one_of, same_name};
 use crate::lab::parse::{AcceptedFields, former_names, source_map};
 use crate::mechanisms::setting_id;
-use crate::protocols::mesh::renamed_fields;
+use crate::protocols::mesh::field_hints;
 
 /// The first token of the top-level value: the scenario itself.
 pub(super) const ROOT: usize = 0;
 
-/// Fields that a path may omit: `api.db` is `protocol.api.needs.db`, and `slow.by` is
+/// The field that holds the dependencies of a service.
+pub(crate) const DEPENDENCIES: &str = "depends_on";
+
+/// Fields that a path may omit: `api.db` is `protocol.api.depends_on.db`, and `slow.by` is
 /// `faults.slow.fault.by`.
-const OMITTABLE_FIELDS: [&str; 9] =
-    ["protocol", "needs", "faults", "fault", "network", "workload", "disk", "service", "bounds"];
+const OMITTABLE_FIELDS: [&str; 9] = [
+    "protocol",
+    DEPENDENCIES,
+    "faults",
+    "fault",
+    "network",
+    "workload",
+    "disk",
+    "service",
+    "bounds",
+];
 
 /// The RON text of a scenario and its tokens, used to find the value that a path such as
 /// `api.db.pool` refers to.
@@ -158,12 +170,12 @@ impl<'a> TokenizedScenario<'a> {
         };
         let in_search_order = || protocol_fields.iter().chain(&candidates);
 
-        // Look for an exact match for `name` first, and then for a field that has `name` as an
-        // alias. For example, `cache` selects a dependency called `cache` if there is one.
-        // Otherwise it selects the field `keeps`, whose alias is `cache`.
-        let found = in_search_order()
-            .find(|field| is_name_of(name, &field.name))
-            .or_else(|| in_search_order().find(|field| is_alias_of(name, &field.name)));
+        if let Some(dependency) = self.shadowing_dependency(at, name) {
+            return Ok(dependency);
+        }
+        let found = in_search_order().find(|field| is_name_of(name, &field.name)).or_else(|| {
+            in_search_order().find(|field| former_names::is_alias_of(name, &field.name))
+        });
         if let Some(field) = found {
             return Ok(field.value);
         }
@@ -173,6 +185,14 @@ impl<'a> TokenizedScenario<'a> {
             return Ok(value);
         }
         Err(self.unknown_setting(at, name, &names(&candidates), &names(&protocol_fields)))
+    }
+
+    /// Finds a dependency of the service at token `at` that has the name of one of its fields, as
+    /// `cache` often does. A path then means the dependency, if the field has another name by which
+    /// to reach it.
+    pub fn shadowing_dependency(&self, at: usize, name: &str) -> Option<usize> {
+        former_names::of(name).next()?;
+        self.field(self.field(at, DEPENDENCIES)?, name)
     }
 
     /// Finds the field of the struct at token `at` that a file may also call `alias`, as it may call
@@ -210,7 +230,7 @@ impl<'a> TokenizedScenario<'a> {
         } else {
             one_of(&valid)
         };
-        let hint = renamed_fields::foreign_field_hint(&accepted.owner, name).map(str::to_owned);
+        let hint = field_hints::foreign_field_hint(&accepted.owner, name).map(str::to_owned);
         let help = hint.or_else(|| did_you_mean(name, &valid));
         Wording { message: format!("there is no setting `{name}`"), expected, help }
     }
@@ -258,12 +278,7 @@ impl<'a> TokenizedScenario<'a> {
 
 /// Returns whether `name`, from a path, refers to the serialized field `field`.
 fn is_name_of(name: &str, field: &str) -> bool {
-    same_name(field, name) || field == setting_id(name)
-}
-
-/// Returns whether `name` is the current name of a field that is serialized under its former one.
-fn is_alias_of(name: &str, field: &str) -> bool {
-    former_names::current_settings(field).any(|current| same_name(current, name))
+    same_name(field, name) || setting_id(field) == setting_id(name)
 }
 
 /// A field of a struct or map, or an item of a list.

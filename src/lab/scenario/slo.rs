@@ -129,7 +129,7 @@ impl RequestGroup {
         for (index, name) in graph.kinds.iter().enumerate() {
             groups.push((RequestGroup::Kind(Kind((index + 1) as u8)), name.as_str()));
         }
-        for (index, part) in graph.parts.iter().enumerate() {
+        for (index, part) in graph.services.iter().enumerate() {
             if part.is_outside() {
                 groups.push((RequestGroup::Source(index), part.name.as_str()));
             }
@@ -169,7 +169,7 @@ pub(super) fn validate(scenario: &Scenario) -> Checked {
 fn validate_entry(scenario: &Scenario, index: usize, group_names: &[&str]) -> Checked {
     let (key, objectives) = &scenario.slo.0[index];
     validate_register_fields(scenario, objectives)?;
-    let first_index = scenario.slo.place(key);
+    let first_index = scenario.slo.index_of(key);
     require(first_index == Some(index), &[], format!("`{key}` is given twice"), "each name once")?;
 
     let group = objectives.group(key);
@@ -214,7 +214,7 @@ fn check_duration(field: &'static str, duration: Option<Span>, min: Span) -> Che
 
 fn is_queue(scenario: &Scenario, name: &str) -> bool {
     let ProtocolSpec::Mesh(graph) = &scenario.protocol else { return false };
-    graph.parts.get(name).is_some_and(|service| service.message_queue.is_some())
+    graph.services.get(name).is_some_and(|service| service.message_queue.is_some())
 }
 
 fn validate_queue(scenario: &Scenario, name: &str, objectives: &Objectives) -> Checked {
@@ -273,7 +273,7 @@ pub(super) fn with_entry_for(scenario: &Scenario, setting: &str) -> Scenario {
     let mut scenario = scenario.clone();
     let mut path = setting.split('.').map(str::trim);
     let has_service_called_slo =
-        |graph: ServiceGraph| graph.parts.iter().any(|part| part.name == "slo");
+        |graph: ServiceGraph| graph.services.iter().any(|part| part.name == "slo");
     // If a service is called `slo`, the path refers to that service, so add no entry.
     if path.next() == Some("slo")
         && let Some(name) = path.next()

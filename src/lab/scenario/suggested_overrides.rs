@@ -14,7 +14,7 @@ use super::Scenario;
 use super::mitigations::SHORT_QUEUE;
 use crate::mechanisms::circuit_breaker::{BreakerSpec, Scope};
 use crate::protocols::ProtocolSpec;
-use crate::protocols::mesh::{Kind, NeedSpec, ResolvedService, ServiceGraph};
+use crate::protocols::mesh::{DependencySpec, Kind, ResolvedService, ServiceGraph};
 use crate::sim::{Address, Span, SpanRange};
 use crate::workloads::WorkloadSpec;
 
@@ -66,13 +66,15 @@ const TIMEOUT_FACTOR: f64 = 8.0;
 pub(crate) fn useful_timeouts(scenario: &Scenario, faulty: &[Address]) -> Vec<String> {
     let Some(graph) = scenario.service_graph() else { return Vec::new() };
     let round_trip = scenario.network.longest_latency();
-    let callers =
-        graph.parts.iter().filter(|part| !part.is_outside() && part.spec.message_queue.is_none());
+    let callers = graph
+        .services
+        .iter()
+        .filter(|part| !part.is_outside() && part.spec.message_queue.is_none());
 
     let mut settings = Vec::new();
     for caller in callers {
-        for (dependency_index, &callee_index) in caller.needs.iter().enumerate() {
-            let callee = &graph.parts[callee_index];
+        for (dependency_index, &callee_index) in caller.dependencies.iter().enumerate() {
+            let callee = &graph.services[callee_index];
             if !is_faulty(callee, faulty) {
                 continue;
             }
@@ -96,15 +98,15 @@ fn useful_timeout(graph: &ServiceGraph, service: usize, round_trip: Span) -> Spa
 /// Estimates a service's response time by adding up all calls that a request of `kind` waits for.
 fn mean_response_micros(graph: &ServiceGraph, service: usize, kind: Kind, round_trip: Span) -> f64 {
     let mut total = 0.0;
-    for (index, callee) in graph.parts.iter().enumerate() {
-        let time_per_call = callee.takes(kind) + round_trip;
+    for (index, callee) in graph.services.iter().enumerate() {
+        let time_per_call = callee.mean_service_time_of(kind) + round_trip;
         total += graph.mean_calls_to(service, kind, index) * time_per_call.0 as f64;
     }
     total
 }
 
 fn is_faulty(service: &ResolvedService, faulty: &[Address]) -> bool {
-    service.copies().any(|instance| faulty.contains(&instance))
+    service.instances().any(|instance| faulty.contains(&instance))
 }
 
 /// Lists overrides for the circuit breaker of a cluster's clients.
@@ -151,8 +153,7 @@ fn protocol_overrides(protocol: &ProtocolSpec) -> Vec<String> {
         // Keep death certificates (tombstones) ten times as long, or double `k`, which makes a node
         // spread a rumour for longer.
         ProtocolSpec::Gossip(spec) => {
-            let mut settings =
-                duration_overrides("certificate_life", spec.certificate_life, &[1_000]);
+            let mut settings = duration_overrides("certificate_life", spec.tombstone_ttl, &[1_000]);
             settings.push(format!("k = {}", spec.k.saturating_mul(2)));
             settings
         }
@@ -175,10 +176,10 @@ fn protocol_overrides(protocol: &ProtocolSpec) -> Vec<String> {
 fn graph_overrides(graph: &ServiceGraph, faulty: &[Address]) -> Vec<String> {
     let hops = hops_to_fault(graph, faulty);
     let mut settings_with_hops: Vec<(usize, String)> = Vec::new();
-    for (index, part) in graph.parts.iter().enumerate() {
-        for (dependency_index, &callee) in part.needs.iter().enumerate() {
+    for (index, part) in graph.services.iter().enumerate() {
+        for (dependency_index, &callee) in part.dependencies.iter().enumerate() {
             let dependency = part.need(dependency_index);
-            for setting in dependency_overrides(part, dependency, &graph.parts[callee]) {
+            for setting in dependency_overrides(part, dependency, &graph.services[callee]) {
                 settings_with_hops.push((hops[callee], setting));
             }
         }
@@ -192,16 +193,16 @@ fn graph_overrides(graph: &ServiceGraph, faulty: &[Address]) -> Vec<String> {
 
 /// Returns, for each service, the number of dependency hops to the nearest faulty service.
 fn hops_to_fault(graph: &ServiceGraph, faulty: &[Address]) -> Vec<usize> {
-    let unreachable = graph.parts.len();
+    let unreachable = graph.services.len();
     let mut hops: Vec<usize> = graph
-        .parts
+        .services
         .iter()
         .map(|part| if is_faulty(part, faulty) { 0 } else { unreachable })
         .collect();
     // Bellman-Ford: each pass extends the known paths by at least one hop.
-    for _ in 0..graph.parts.len() {
-        for (index, part) in graph.parts.iter().enumerate() {
-            for &callee in &part.needs {
+    for _ in 0..graph.services.len() {
+        for (index, part) in graph.services.iter().enumerate() {
+            for &callee in &part.dependencies {
                 hops[index] = hops[index].min(hops[callee] + 1);
             }
         }
@@ -211,14 +212,14 @@ fn hops_to_fault(graph: &ServiceGraph, faulty: &[Address]) -> Vec<usize> {
 
 fn dependency_overrides(
     caller: &ResolvedService,
-    dependency: &NeedSpec,
+    dependency: &DependencySpec,
     callee: &ResolvedService,
 ) -> Vec<String> {
     let path = format!("{}.{}", caller.name, callee.name);
     let is_service = !caller.is_outside();
     let mut settings = Vec::new();
 
-    if let Some(breaker) = dependency.breaker {
+    if let Some(breaker) = dependency.circuit_breaker {
         settings.extend(breaker_overrides(&format!("{path}.circuit_breaker"), breaker));
     }
     if is_service && let Some(setting) = concurrency_override(&path, dependency, callee) {
@@ -238,7 +239,7 @@ fn dependency_overrides(
     }
     settings.extend(retry_overrides(&path, dependency));
     // `()` adds a circuit breaker with the default settings.
-    if dependency.breaker.is_none() {
+    if dependency.circuit_breaker.is_none() {
         settings.push(format!("{path}.circuit_breaker = ()"));
     }
     if is_service {
@@ -251,32 +252,32 @@ fn dependency_overrides(
 /// hedged request to another instance.
 fn concurrency_override(
     path: &str,
-    dependency: &NeedSpec,
+    dependency: &DependencySpec,
     callee: &ResolvedService,
 ) -> Option<String> {
     if dependency.hold_connection {
         return None;
     }
-    let (calls_per_request, _) = dependency.times.split();
+    let (calls_per_request, _) = dependency.per_request.split();
     if calls_per_request > 1 && !dependency.parallel {
         return Some(format!("{path}.parallel = true"));
     }
-    if dependency.hedge.is_none() && callee.spec.copies > 1 {
+    if dependency.hedge.is_none() && callee.spec.replicas > 1 {
         // Hedge after three times the mean service time. That is about the 95th percentile of an
         // exponential distribution.
-        let service_time = callee.takes(Kind::default()).max(Span::millis(10));
+        let service_time = callee.mean_service_time_of(Kind::default()).max(Span::millis(10));
         return Some(format!("{path}.hedge = {}", scaled(service_time, 300)));
     }
     None
 }
 
 /// Suggests retries for a dependency that has none, and otherwise ways to limit them.
-fn retry_overrides(path: &str, dependency: &NeedSpec) -> Vec<String> {
-    if dependency.tries <= 1 {
+fn retry_overrides(path: &str, dependency: &DependencySpec) -> Vec<String> {
+    if dependency.attempts <= 1 {
         return vec![format!("{path}.attempts = 2"), format!("{path}.attempts = 3")];
     }
     let mut settings = vec![format!("{path}.attempts = 1")];
-    if dependency.budget.is_none() {
+    if dependency.retry_budget.is_none() {
         settings.push(format!("{path}.retry_budget = 0.1"));
     }
     settings
@@ -284,9 +285,13 @@ fn retry_overrides(path: &str, dependency: &NeedSpec) -> Vec<String> {
 
 /// Suggests other sizes for a connection pool. A larger pool lets more calls through. A smaller one
 /// keeps calls to a slow dependency from taking every worker, or from overloading it.
-fn pool_overrides(path: &str, caller: &ResolvedService, dependency: &NeedSpec) -> Vec<String> {
+fn pool_overrides(
+    path: &str,
+    caller: &ResolvedService,
+    dependency: &DependencySpec,
+) -> Vec<String> {
     let mut settings = Vec::new();
-    if dependency.pool < NeedSpec::default().pool {
+    if dependency.pool < DependencySpec::default().pool {
         settings.push(format!("{path}.pool = {}", dependency.pool * 5));
     }
     let smaller = dependency.pool.min(caller.spec.workers) / 2;
@@ -315,8 +320,8 @@ fn service_overrides(part: &ResolvedService) -> Vec<String> {
     }
     let ResolvedService { name, spec, min_instances, .. } = part;
     let mut settings = vec![format!("{name}.replicas = {}", min_instances.saturating_mul(2))];
-    if spec.copies > 1 {
-        let interval = scaled(spec.check.every, 10);
+    if spec.replicas > 1 {
+        let interval = scaled(spec.effective_check().interval, 10);
         settings.push(format!("{name}.health_check.interval = {interval}"));
     }
     if spec.queue > SHORT_QUEUE {

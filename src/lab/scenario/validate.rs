@@ -199,11 +199,11 @@ fn check_cell_expectations(cell: &CellSpec, expectations: &[Expectation]) -> Che
 
 fn check_node_count(scenario: &Scenario) -> Checked {
     if let ProtocolSpec::Mesh(spec) = &scenario.protocol
-        && spec.parts.nodes() > NODES_MAX
+        && spec.services.nodes() > NODES_MAX
     {
         // An entry with a request rate (`calls`) is a traffic source, which has no instances.
-        let services = spec.parts.iter().filter(|(_, service)| service.calls.is_none());
-        let total: u64 = services.map(|(_, service)| u64::from(service.copies)).sum();
+        let services = spec.services.iter().filter(|(_, service)| service.rate.is_none());
+        let total: u64 = services.map(|(_, service)| u64::from(service.replicas)).sum();
         let message = format!("the services have {} instances in total", english::thousands(total));
         let expected = format!("at most {}", english::thousands(NODES_MAX));
         return Err(Problem::at(&[Field("protocol")], message, expected));
@@ -292,7 +292,7 @@ fn check_deletes(spec: &RegisterSpec, protocol: &ProtocolSpec) -> Checked {
     let path = [Field("workload"), Field("deletes_percent")];
     check_number(&path, u64::from(spec.deletes_percent), 0, 100)?;
     let entry = protocol.entry();
-    let is_supported = spec.deletes_percent == 0 || entry.judged.contains(&"resurrection");
+    let is_supported = spec.deletes_percent == 0 || entry.properties.contains(&"resurrection");
     let message = format!("`{}` does not support deletes", entry.name);
     require(is_supported, &path, message, "0, or a protocol that supports deletes, such as Gossip")
 }
@@ -319,8 +319,8 @@ fn check_monitors(scenario: &Scenario) -> Checked {
     check_count(&[Field("monitors")], scenario.monitors.len(), MONITORS_MAX, "monitors")?;
     for (index, monitor) in scenario.monitors.iter().enumerate() {
         let path = |field| [Field("monitors"), Item(index), Field(field)];
-        let interval = monitor.every;
-        check_span(&path("every"), interval, TIMER_MIN, WAIT_MAX)?;
+        let interval = monitor.interval;
+        check_span(&path("interval"), interval, TIMER_MIN, WAIT_MAX)?;
 
         let timeout = monitor.timeout;
         let message = format!("the probe timeout `{timeout}` is longer than the probe interval");
@@ -328,8 +328,13 @@ fn check_monitors(scenario: &Scenario) -> Checked {
         require(timeout <= interval, &path("timeout"), message, expected)?;
         check_span(&path("timeout"), timeout, TIMER_MIN, WAIT_MAX)?;
 
-        let failure_threshold = u64::from(monitor.misses);
-        check_number(&path("misses"), failure_threshold, 1, u64::from(PROBE_THRESHOLD_MAX))?;
+        let failure_threshold = u64::from(monitor.failure_threshold);
+        check_number(
+            &path("failure_threshold"),
+            failure_threshold,
+            1,
+            u64::from(PROBE_THRESHOLD_MAX),
+        )?;
     }
     Ok(())
 }
@@ -467,7 +472,7 @@ fn check_expectations(scenario: &Scenario) -> Checked {
 /// `Held`; which other verdicts it can give depends on the property's severity.
 fn check_expected_property(expectation: &Expectation, scenario: &Scenario) -> Checked {
     let property = expectation.property();
-    let checked = build_simulation::judged(scenario);
+    let checked = build_simulation::checked_properties(scenario);
     let valid_ids: Vec<&'static str> = ORACLES
         .iter()
         .filter(|oracle| {
@@ -493,7 +498,7 @@ fn check_expected_property(expectation: &Expectation, scenario: &Scenario) -> Ch
         }
         None => did_you_mean(property, &valid_names).or_else(|| did_you_mean(property, &valid_ids)),
     };
-    let variant = expectation.word();
+    let variant = expectation.name();
     let message = format!("`{property}` isn't a property that can be expected as `{variant}`");
     Err(Problem { help, ..Problem::at(&[], message, one_of(&valid_names)) })
 }

@@ -84,7 +84,7 @@ pub(super) fn check_versions(scenario: &Scenario) -> Checked {
     match &scenario.versions {
         None => Ok(()),
         Some(VersionsSpec::Same(version)) => check_name(&[field, Item(0)], version, "version"),
-        Some(VersionsSpec::InTurn(versions)) => {
+        Some(VersionsSpec::RoundRobin(versions)) => {
             let message = format!("the number of versions, {}, is out of range", versions.len());
             let expected = format!("1 to {VERSIONS_MAX} versions");
             require((1..=VERSIONS_MAX).contains(&versions.len()), &[field], message, expected)?;
@@ -156,7 +156,7 @@ pub(crate) fn check_failure_domain(planned: &PlannedFault, scenario: &Scenario) 
         locations.iter().map(|location| location.name(*domain)).collect();
     let known: Vec<&str> =
         all_domains.iter().map(String::as_str).filter(|name| !name.is_empty()).collect();
-    let noun = domain.word();
+    let noun = domain.name();
     let expected = if known.is_empty() {
         format!("`of: Node(\"n1\")`, since no {noun} has a name here")
     } else {
@@ -173,7 +173,7 @@ pub(crate) fn check_failure_domain(planned: &PlannedFault, scenario: &Scenario) 
 /// Checks that the feature toggle named in an `OwnSetting` fault (configuration drift on some
 /// nodes) is defined by the protocol.
 pub(super) fn check_drifted_setting(planned: &PlannedFault, scenario: &Scenario) -> Checked {
-    let FaultSpec::OwnSetting { switch: Some(switch), .. } = planned.fault.inner() else {
+    let FaultSpec::DivergentSetting { switch: Some(switch), .. } = planned.fault.inner() else {
         return Ok(());
     };
     let known = build_simulation::own_switches(scenario);

@@ -20,7 +20,7 @@ impl Scenario {
         // If the protocol has no quorum, count all nodes, and use the number of crashes that it
         // tolerates.
         let Some(quorum) = self.current_quorum(nodes, &[]) else {
-            let spare = usize::from(self.bound().down);
+            let spare = usize::from(self.bound().crashed);
             return VotingMembers { nodes: nodes.iter().collect(), spare };
         };
         let votes = |node: &&NodeSnapshot| quorum.voters.binary_search(&node.address).is_ok();

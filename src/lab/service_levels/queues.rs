@@ -123,8 +123,8 @@ impl MessageLog {
         period: &RangeInclusive<Instant>,
         first_fault: Option<Instant>,
     ) -> Vec<QueueLevel> {
-        (0..graph.parts.len())
-            .filter(|&service| graph.parts[service].spec.message_queue.is_some())
+        (0..graph.services.len())
+            .filter(|&service| graph.services[service].spec.message_queue.is_some())
             .map(|queue| self.level(graph, queue, period, first_fault))
             .collect()
     }
@@ -160,7 +160,7 @@ impl MessageLog {
         }
 
         QueueLevel {
-            name: graph.parts[queue].name.clone(),
+            name: graph.services[queue].name.clone(),
             messages: (ages_before_fault.len() + ages_since_fault.len()) as u64,
             max_age: ages_before_fault.iter().chain(&ages_since_fault).max().copied(),
             dead_letters,

@@ -139,7 +139,7 @@ impl Recorder {
             }
             // Start the fault period when the fault takes effect (`Pulled`), not when it is
             // injected. An injected fault may first wait for a trigger.
-            EventKind::Pulled { fault, .. } if self.active_fault(fault).is_none() => {
+            EventKind::PrimitiveApplied { fault, .. } if self.active_fault(fault).is_none() => {
                 self.faults.push(FaultEntry { fault, start: stamp, end: None });
                 self.cached_levels = Arc::default();
             }
@@ -163,7 +163,7 @@ impl Recorder {
             ClientReport::Returned { call, outcome, .. } => {
                 self.end_request(call, RequestEnd { stamp, state: self.state_after(outcome) });
             }
-            ClientReport::GaveUp { call, .. } => {
+            ClientReport::Abandoned { call, .. } => {
                 self.end_request(call, RequestEnd { stamp, state: State::Failed });
             }
             _ => {}

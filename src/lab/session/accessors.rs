@@ -32,7 +32,7 @@ use crate::sim::{
 
 impl Session {
     /// Returns a snapshot of the world at the current position.
-    pub fn scene(&self) -> WorldSnapshot {
+    pub fn snapshot(&self) -> WorldSnapshot {
         let mut scene = self.world().scene();
         scene.now = self.clock;
         scene
@@ -116,8 +116,8 @@ impl Session {
     }
 
     /// Returns a node's utilisation, or `None` if it is not a service instance.
-    pub fn pressure(&self, who: Address) -> Option<Utilisation> {
-        self.world().pressure(who)
+    pub fn utilisation(&self, who: Address) -> Option<Utilisation> {
+        self.world().utilisation(who)
     }
 
     /// Returns the trace record `id`, if it precedes the current position and is still in memory.
@@ -204,7 +204,7 @@ impl Session {
     /// oldest first. Findings that their oracle has since retracted are left out.
     pub fn signals(&self) -> impl Iterator<Item = &Signal> {
         let next = self.next_record();
-        let retracted = self.panel().retracted();
+        let retracted = self.oracles().retracted();
         let so_far =
             self.current.history.signals.iter().take_while(move |signal| signal.event() < next);
         so_far.filter(move |signal| !retracted.contains(&signal.property()))
@@ -218,7 +218,7 @@ impl Session {
 
     /// Lists the active findings: those raised and not yet cleared.
     pub fn active_findings(&self) -> Vec<&Finding> {
-        self.panel().active_findings().collect()
+        self.oracles().active_findings().collect()
     }
 
     /// Returns when a finding was withdrawn, which can be at the very record that raised it.
@@ -240,11 +240,11 @@ impl Session {
 
     /// Returns each oracle's verdict at the session's current position.
     pub fn verdicts(&self) -> Vec<Verdict> {
-        self.panel().verdicts(self.position().at)
+        self.oracles().verdicts(self.position().at)
     }
 
     /// Returns the oracles, in their state at the session's current position.
-    pub fn panel(&self) -> &OracleSet {
+    pub fn oracles(&self) -> &OracleSet {
         &self.current_snapshot().oracles
     }
 

@@ -72,7 +72,7 @@ const fn is_compared(record: &Record) -> bool {
     !matches!(
         record.what,
         EventKind::Injected(_)
-            | EventKind::Pulled { .. }
+            | EventKind::PrimitiveApplied { .. }
             | EventKind::Healed(_)
             | EventKind::Corrupted { .. }
             | EventKind::Fired { .. }
@@ -113,7 +113,7 @@ impl Activations {
     /// Reads a record of the step that `run` has just taken.
     pub fn observe(&mut self, record: &Record, run: &Driver) {
         // A `Pulled` record applies a fault. The events that the fault touches cite that record.
-        if let EventKind::Pulled { fault, .. } = record.what
+        if let EventKind::PrimitiveApplied { fault, .. } = record.what
             && !self.first.contains_key(&fault)
         {
             self.latent.insert(record.id, fault);
@@ -159,7 +159,7 @@ impl Activations {
         // A search for missing values cites the latest fault, whether or not that has acted.
         let is_about_fault = matches!(
             record.what,
-            EventKind::Pulled { .. } | EventKind::Healed(_) | EventKind::Missing(_)
+            EventKind::PrimitiveApplied { .. } | EventKind::Healed(_) | EventKind::Missing(_)
         );
         if is_about_fault || self.latent.is_empty() {
             return;

@@ -2,8 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::compat::types::lab_session_command::*;
 use crate::faults::FaultSpec;
 use crate::lab::scenario::script::USER_FAULT_PREFIX;
 use crate::protocols::raft::NEXT_MEMBERS;
@@ -40,7 +38,7 @@ pub enum Origin {
     /// The scenario scheduled the fault, under this id.
     Scenario(String),
     /// The user injected the fault.
-    Hand,
+    User,
 }
 
 /// A scheduled or injected fault.
@@ -61,7 +59,7 @@ impl Fault {
     /// the user's faults are scheduled ones, and are recognised by the prefix of their ids.
     pub(crate) fn is_users(&self) -> bool {
         match &self.origin {
-            Origin::Hand => true,
+            Origin::User => true,
             Origin::Scenario(id) => id.starts_with(USER_FAULT_PREFIX),
         }
     }
@@ -79,11 +77,11 @@ pub enum FaultStatus {
 }
 
 impl FaultStatus {
-    /// Returns the display name. [`FaultStatus::word`] is the name in JSON output.
+    /// Returns the display name. [`FaultStatus::name`] is the name in JSON output.
     pub(crate) const fn title(self) -> &'static str {
         match self {
             FaultStatus::Dormant => "latent",
-            status => status.word(),
+            status => status.name(),
         }
     }
 
@@ -96,7 +94,7 @@ impl FaultStatus {
     }
 
     /// Returns the name used in JSON output.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             FaultStatus::Dormant => "dormant",
             FaultStatus::Active => "active",

@@ -63,8 +63,8 @@ impl Conflicts {
     /// Reads the next trace record, and stores it in `first` if it is a fault's first conflict.
     pub fn observe(&mut self, record: &Record, facts: &Facts) {
         // Remember the record that starts an equivocation. The node's messages cite it as a cause.
-        if let EventKind::Pulled { fault, lever } = &record.what
-            && let FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } = **lever
+        if let EventKind::PrimitiveApplied { fault, primitive } = &record.what
+            && let FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } = **primitive
         {
             self.equivocations.insert(record.id, *fault);
         }

@@ -1,5 +1,5 @@
 //! Tracks which nodes are *doubted*: suspected of having failed, or declared dead
-//! (`ProtocolEvent::Buries`), by at least one peer.
+//! (`ProtocolEvent::DeclaredDead`), by at least one peer.
 
 use imbl::OrdSet;
 
@@ -21,14 +21,14 @@ impl Doubts {
     pub fn observe(&mut self, record: &Record) {
         let Some(peer) = record.who else { return };
         match record.what {
-            EventKind::Noted(ProtocolEvent::Suspects(node) | ProtocolEvent::Buries(node)) => {
+            EventKind::Noted(ProtocolEvent::Suspects(node) | ProtocolEvent::DeclaredDead(node)) => {
                 self.doubts.insert(Doubt { node, peer });
             }
             EventKind::Noted(ProtocolEvent::Trusts(node)) => {
                 self.doubts.remove(&Doubt { node, peer });
             }
             // A peer that crashes no longer doubts anyone.
-            EventKind::Life(ProcessState::Down) => {
+            EventKind::StateChanged(ProcessState::Down) => {
                 self.doubts =
                     self.doubts.iter().filter(|doubt| doubt.peer != peer).copied().collect();
             }

@@ -4,7 +4,7 @@
 //!
 //! - *injected*: it is added to the run.
 //! - *applied*: one of its *primitives* (low-level effects, such as cutting a link) takes effect on
-//!   its *targets*. The record for this is `EventKind::Pulled`.
+//!   its *targets*. The record for this is `EventKind::PrimitiveApplied`.
 //! - *activated*: the run first differs from the same run without the fault.
 //! - *healed*: it is removed.
 //!
@@ -95,7 +95,7 @@ impl FaultHistory {
         if self.is_reverse_link(primitive) {
             return;
         }
-        let targets = primitive.held().unwrap_or_default();
+        let targets = primitive.targets().unwrap_or_default();
         for node in targets {
             if node.is_node() && !self.has_target(*node) {
                 self.targets.push((record.id, *node));
@@ -175,7 +175,7 @@ impl FaultLog {
         if activations.len() != self.activated {
             self.observe_activations(record, activations);
         }
-        if let EventKind::Life(state) = record.what
+        if let EventKind::StateChanged(state) = record.what
             && let Some(node) = record.who
         {
             self.state_changes.push_back(StateChange {
@@ -191,7 +191,7 @@ impl FaultLog {
                 let history = FaultHistory { injected: record.id, ..FaultHistory::default() };
                 self.faults.insert(*fault, history);
             }
-            EventKind::Pulled { fault, lever: primitive } => {
+            EventKind::PrimitiveApplied { fault, primitive } => {
                 if let Some(history) = self.faults.get_mut(fault) {
                     history.observe_primitive(record, primitive);
                 }
@@ -218,7 +218,8 @@ impl FaultLog {
 
     /// Logs `record` if it is a monitor's alert, or shows that a node has noticed something wrong.
     fn observe_detection(&mut self, record: &Record) {
-        if let EventKind::Client(ClientReport::Judged { node, healthy: false, .. }) = record.what
+        if let EventKind::Client(ClientReport::HealthChanged { node, healthy: false, .. }) =
+            record.what
             && let Some(monitor) = record.who
         {
             self.notice(record, monitor, Some(node), None);

@@ -10,8 +10,6 @@ use std::collections::BTreeSet;
 
 use super::command::FaultStatus;
 use super::{Seek, Session};
-#[doc(hidden)]
-pub use crate::compat::types::lab_session_comparison_run::*;
 use crate::lab::Names;
 use crate::sim::{Address, EventId, EventKind, FaultId, Instant, Record};
 
@@ -39,7 +37,7 @@ pub struct Shared {
     /// Number of events that were identical in both runs, counted from the time `since`.
     pub events: u32,
     /// The first point at which the two runs differ, or `None` if they have been identical so far.
-    pub parting: Option<Divergence>,
+    pub divergence: Option<Divergence>,
 }
 
 /// The point at which two runs first differ.
@@ -71,7 +69,7 @@ impl ComparisonRun {
     /// ignored, and identical events are counted from the time `since`.
     pub fn new(session: Session, ignored_addresses: Vec<Address>, since: Instant) -> ComparisonRun {
         let next = [EventId(0); 2];
-        let shared = Shared { ignored_addresses, since, next, events: 0, parting: None };
+        let shared = Shared { ignored_addresses, since, next, events: 0, divergence: None };
         ComparisonRun { session, shared, primary_replay: None }
     }
 
@@ -103,7 +101,7 @@ impl ComparisonRun {
 
         // Drop the replay once it has caught up with the primary run, or the runs have diverged.
         let have_both_arrived = has_arrived && has_replay_arrived;
-        if have_both_arrived || self.shared.parting.is_some() {
+        if have_both_arrived || self.shared.divergence.is_some() {
             self.primary_replay = None;
         }
         have_both_arrived
@@ -142,7 +140,7 @@ fn targets(session: &Session, fault: FaultId) -> Vec<Address> {
 /// its address.
 fn names_of(session: &Session, nodes: &[Address]) -> BTreeSet<String> {
     let names = Names::of(session.scenario());
-    nodes.iter().map(|node| names.tell(&node.to_string())).collect()
+    nodes.iter().map(|node| names.substitute_names(&node.to_string())).collect()
 }
 
 impl Divergence {
@@ -168,7 +166,7 @@ impl Shared {
     /// current instant are left for later, since more of them may follow.
     fn compare_new_records(&mut self, runs: [&Session; 2]) {
         let until = runs[0].clock().min(runs[1].clock());
-        while self.parting.is_none() {
+        while self.divergence.is_none() {
             let one = self.next_observed(0, runs[0], until);
             let other = self.next_observed(1, runs[1], until);
             match (one, other) {
@@ -177,7 +175,7 @@ impl Shared {
                     self.events += u32::from(one.at >= self.since);
                     self.next = [one.id, other.id].map(|id| EventId(id.0 + 1));
                 }
-                _ => self.parting = Divergence::between([one, other]),
+                _ => self.divergence = Divergence::between([one, other]),
             }
         }
     }

@@ -202,7 +202,7 @@ impl Session {
 
     /// Returns whether a client has an open request.
     pub(crate) fn is_waiting(&self, client: Address) -> bool {
-        let mut open_calls = self.panel().truth().history().open().map(|request| request.call);
+        let mut open_calls = self.oracles().truth().history().open().map(|request| request.call);
         open_calls.any(|(caller, _)| caller == client)
     }
 

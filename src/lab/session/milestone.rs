@@ -16,8 +16,6 @@ use imbl::OrdMap;
 
 use super::command::asked_for;
 use super::outage_or_gray_failure;
-#[doc(hidden)]
-pub use crate::compat::types::lab_session_milestone::*;
 use crate::english;
 use crate::lab::Session;
 use crate::mechanisms;
@@ -44,7 +42,7 @@ pub enum Kind {
     /// A fault was injected or healed, or a switch was set.
     Input,
     /// A node's process state changed.
-    Life,
+    ProcessState,
     /// An oracle found an error: a transient anomaly or an invariant violation.
     Error,
     /// An oracle found a failure or a stall.
@@ -60,7 +58,7 @@ impl Kind {
             Kind::Suspicion => '?',
             Kind::Gray => '◐',
             Kind::Input => '▲',
-            Kind::Life => '↨',
+            Kind::ProcessState => '↨',
             Kind::Error => '◆',
             Kind::Failure => '✗',
         }
@@ -71,13 +69,13 @@ impl Kind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MilestoneEvent {
     /// A node became leader.
-    Leads {
+    Elected {
         /// The new leader.
-        who: Address,
+        leader: Address,
         /// The new leader's role in its protocol, such as leader or primary.
         role: Role,
         /// The protocol's name for an epoch, such as `term`.
-        word: &'static str,
+        epoch_name: &'static str,
         /// The number of the epoch (such as a Raft term) in which the node became leader.
         epoch: u64,
     },
@@ -86,7 +84,7 @@ pub enum MilestoneEvent {
     /// The first node suspects the second.
     Suspects(Address, Address),
     /// A monitor reported a node as unhealthy, or as healthy again.
-    Judged {
+    HealthChanged {
         /// The reporting monitor.
         monitor: Address,
         /// The node that the monitor's report is about.
@@ -116,7 +114,7 @@ pub enum MilestoneEvent {
     /// The named feature toggle was turned on (`true`) or off.
     Switched(&'static str, bool),
     /// A node's process state changed.
-    Life(Address, ProcessState),
+    StateChanged(Address, ProcessState),
     /// An oracle raised a finding with this property, severity and subject.
     Found(&'static str, Severity, Subject),
 }
@@ -125,13 +123,13 @@ pub enum MilestoneEvent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Milestone {
     /// Number of simulation steps from the start of the run to the event.
-    pub moves: u64,
+    pub steps: u64,
     /// Simulated time of the event.
     pub at: Instant,
     /// Id of the trace record of the event that this milestone marks.
     pub record: EventId,
     /// What happened, such as an election or a fault injection.
-    pub what: MilestoneEvent,
+    pub event: MilestoneEvent,
 }
 
 /// A repeated suspicion or anomaly about a node gets no new timeline marker if it comes within this
@@ -163,15 +161,15 @@ impl MilestoneDedup {
 
 impl Milestone {
     pub fn kind(&self) -> Kind {
-        match &self.what {
-            MilestoneEvent::Leads { .. } => Kind::Election,
+        match &self.event {
+            MilestoneEvent::Elected { .. } => Kind::Election,
             MilestoneEvent::Decided(_) => Kind::Commit,
-            MilestoneEvent::Suspects(..) | MilestoneEvent::Judged { .. } => Kind::Suspicion,
+            MilestoneEvent::Suspects(..) | MilestoneEvent::HealthChanged { .. } => Kind::Suspicion,
             MilestoneEvent::Gray { .. } => Kind::Gray,
             MilestoneEvent::Injected(_)
             | MilestoneEvent::Healed(_)
             | MilestoneEvent::Switched(..) => Kind::Input,
-            MilestoneEvent::Life(..) => Kind::Life,
+            MilestoneEvent::StateChanged(..) => Kind::ProcessState,
             MilestoneEvent::Found(_, Severity::Deviation | Severity::Breach, _) => Kind::Error,
             MilestoneEvent::Found(..) => Kind::Failure,
         }
@@ -181,7 +179,7 @@ impl Milestone {
     /// was in fact crashed, paused, partitioned or just recovering, or reports a request as
     /// slow although it counts as rejected.
     pub(crate) fn is_mislabelled(&self, session: &Session) -> bool {
-        let MilestoneEvent::Found(property, _, subject) = self.what else { return false };
+        let MilestoneEvent::Found(property, _, subject) = self.event else { return false };
         // A rejection that arrives late violates the latency SLO, but the UI counts it as rejected.
         if property == latency_slo::KIND.property {
             return matches!(
@@ -199,23 +197,23 @@ impl Milestone {
     /// already been reported.
     pub(super) fn of_record(
         record: &Record,
-        moves: u64,
+        steps: u64,
         truth: &GroundTruth,
         reported: &mut MilestoneDedup,
     ) -> Option<Milestone> {
         let who = record.who;
-        let what = match &record.what {
+        let event = match &record.what {
             // Create an election milestone only if the leader's epoch is at least the newest one
             // reported. A restarted node may claim to be the leader of an older epoch, which is not
             // an election.
             EventKind::Noted(ProtocolEvent::Role { role, epoch })
-                if role.is_alone() && *epoch >= reported.leader_epoch =>
+                if role.is_leader_or_primary() && *epoch >= reported.leader_epoch =>
             {
                 reported.leader_epoch = *epoch;
-                MilestoneEvent::Leads {
-                    who: who?,
+                MilestoneEvent::Elected {
+                    leader: who?,
                     role: *role,
-                    word: truth.epoch_word(),
+                    epoch_name: truth.epoch_name(),
                     epoch: *epoch,
                 }
             }
@@ -230,28 +228,31 @@ impl Milestone {
                 }
                 MilestoneEvent::Suspects(who?, *suspect)
             }
-            EventKind::Client(ClientReport::Judged { node, healthy, by }) => {
-                MilestoneEvent::Judged { monitor: who?, node: *node, healthy: *healthy, by }
+            EventKind::Client(ClientReport::HealthChanged { node, healthy, by }) => {
+                MilestoneEvent::HealthChanged { monitor: who?, node: *node, healthy: *healthy, by }
             }
             EventKind::Injected(fault) => MilestoneEvent::Injected(*fault),
             EventKind::Healed(fault) => MilestoneEvent::Healed(*fault),
             EventKind::Switched { switch, on } => MilestoneEvent::Switched(switch, *on),
-            EventKind::Life(process_state) => MilestoneEvent::Life(who?, *process_state),
+            EventKind::StateChanged(process_state) => {
+                MilestoneEvent::StateChanged(who?, *process_state)
+            }
             _ => return None,
         };
-        Some(Milestone { moves, at: record.at, record: record.id, what })
+        Some(Milestone { steps, at: record.at, record: record.id, event })
     }
 
     /// Returns a milestone for each node whose gray failure (clients see errors that monitors miss)
     /// began or ended with this record.
     pub(super) fn of_gray_failures(
         record: &Record,
-        moves: u64,
+        steps: u64,
         truth: &GroundTruth,
     ) -> Vec<Milestone> {
         // Only the reports of clients and monitors update `truth.observed_health()`. After any
         // other record, its list of changes is stale and would produce a duplicate milestone.
-        let EventKind::Client(ClientReport::Saw(_) | ClientReport::Judged { .. }) = record.what
+        let EventKind::Client(ClientReport::Saw(_) | ClientReport::HealthChanged { .. }) =
+            record.what
         else {
             return Vec::new();
         };
@@ -270,7 +271,7 @@ impl Milestone {
             // If the previous milestone is for the same node and the same new state, add this
             // monitor to it instead of creating a second milestone.
             if let Some(previous) = milestones.last_mut()
-                && let MilestoneEvent::Gray { node, monitors, is, .. } = &mut previous.what
+                && let MilestoneEvent::Gray { node, monitors, is, .. } = &mut previous.event
                 && *node == change.node
                 && *is == change.is
             {
@@ -278,13 +279,13 @@ impl Milestone {
                 continue;
             }
 
-            let what = MilestoneEvent::Gray {
+            let event = MilestoneEvent::Gray {
                 node: change.node,
                 monitors: vec![monitor],
                 is: change.is,
                 users: health.users(change.node),
             };
-            milestones.push(Milestone { moves, at: record.at, record: record.id, what });
+            milestones.push(Milestone { steps, at: record.at, record: record.id, event });
         }
         milestones
     }
@@ -293,7 +294,7 @@ impl Milestone {
     /// it repeats a tolerated error, such as a false suspicion, that was just marked for that node.
     pub(super) fn of_signal(
         signal: &Signal,
-        moves: u64,
+        steps: u64,
         reported: &mut MilestoneDedup,
     ) -> Option<Milestone> {
         let Signal::Raised(finding) = signal else { return None };
@@ -307,23 +308,23 @@ impl Milestone {
             }
         }
 
-        let what = MilestoneEvent::Found(finding.property, finding.grade, finding.subject);
-        Some(Milestone { moves, at: finding.at, record: finding.event, what })
+        let event = MilestoneEvent::Found(finding.property, finding.grade, finding.subject);
+        Some(Milestone { steps, at: finding.at, record: finding.event, event })
     }
 }
 
 impl fmt::Display for Milestone {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.what {
-            MilestoneEvent::Leads { who, role, word, epoch } => {
-                write!(f, "{who} is {} in {word} {epoch}", role.word())
+        match &self.event {
+            MilestoneEvent::Elected { leader, role, epoch_name, epoch } => {
+                write!(f, "{leader} is {} in {epoch_name} {epoch}", role.name())
             }
             MilestoneEvent::Decided(slot) => write!(f, "entry {slot} is committed"),
             MilestoneEvent::Suspects(node, suspect) => write!(f, "{node} suspects {suspect}"),
-            MilestoneEvent::Judged { monitor, node, healthy: true, by } => {
+            MilestoneEvent::HealthChanged { monitor, node, healthy: true, by } => {
                 write!(f, "{monitor} reports {node} healthy again ({by})")
             }
-            MilestoneEvent::Judged { monitor, node, healthy: false, by } => {
+            MilestoneEvent::HealthChanged { monitor, node, healthy: false, by } => {
                 write!(f, "{monitor} reports {node} unhealthy ({by})")
             }
             MilestoneEvent::Gray { node, monitors, is, users } => {
@@ -332,8 +333,8 @@ impl fmt::Display for Milestone {
             MilestoneEvent::Injected(fault) => write!(f, "{fault} injected"),
             MilestoneEvent::Healed(fault) => write!(f, "{fault} healed"),
             MilestoneEvent::Switched(name, on) => write_switch(f, name, *on),
-            MilestoneEvent::Life(node, process_state) => {
-                write!(f, "{node} is {}", process_state.word())
+            MilestoneEvent::StateChanged(node, process_state) => {
+                write!(f, "{node} is {}", process_state.name())
             }
             MilestoneEvent::Found(property, _, subject) => write_finding(f, property, *subject),
         }
@@ -387,7 +388,7 @@ fn write_gray_transition(
             write!(f, "{bad} of {all} requests to {node} failed, but {probes} {verb} it healthy")
         }
         Cell::Detected => write!(f, "failure detected: {probes} {verb} {node} unhealthy"),
-        Cell::Well | Cell::Alarm => write!(f, "clients no longer report failures at {node}"),
+        Cell::Healthy | Cell::Alarm => write!(f, "clients no longer report failures at {node}"),
     }
 }
 
@@ -433,7 +434,7 @@ mod tests {
         let [m1, m2, c1] = [Address::Monitor(1), Address::Monitor(2), Address::Client(1)];
         let saw =
             |answered| ClientReport::Saw(Sample { node: n1, took: Span::millis(9), answered });
-        let judged = |healthy, by| ClientReport::Judged { node: n1, healthy, by };
+        let judged = |healthy, by| ClientReport::HealthChanged { node: n1, healthy, by };
         let call = CallId { client: c1, serial: 1, attempt: 1 };
         let notes = [
             (m1, ClientReport::Watches { probe: "ping", within }),

@@ -60,8 +60,6 @@ use super::scenario::custom_protocol::{CustomProtocol, world_and_oracles};
 use super::scenario::headless_run::Trial;
 use super::scenario::{Scenario, build_simulation};
 use super::simulation_driver::{Driver, Position};
-#[doc(hidden)]
-pub use crate::compat::modules::lab_session::*;
 use crate::faults::FaultSpec;
 use crate::lab::scenario::script::ScheduledLine;
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
@@ -74,7 +72,7 @@ use crate::sim::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Seek {
     /// The position after this many simulation steps (events or inputs).
-    Moves(u64),
+    Steps(u64),
     /// The last simulation step at or before this simulated time.
     Time(Instant),
     /// The simulation step that produced the trace record with this id.
@@ -280,8 +278,8 @@ impl Session {
     /// Lists the switches with their present states. Also lists those that exist only later in the
     /// branch, because a fault adds them, with their final states.
     pub(crate) fn switches_of_branch(&self) -> Vec<(&'static str, bool)> {
-        let mut switches = self.scene().switches;
-        for (switch, on) in self.at_end().scene().switches {
+        let mut switches = self.snapshot().switches;
+        for (switch, on) in self.at_end().snapshot().switches {
             if switches.iter().all(|(known, _)| *known != switch) {
                 switches.push((switch, on));
             }
@@ -362,7 +360,7 @@ impl Session {
         let stepped = match &mut self.rewound_state {
             Some(past) => {
                 let stepped = past.step(until, sink);
-                if past.position().moves >= self.current.frontier.position().moves {
+                if past.position().steps >= self.current.frontier.position().steps {
                     self.rewound_state = None;
                 }
                 stepped
@@ -377,23 +375,23 @@ impl Session {
 
     /// Goes back one step. Returns whether there was one.
     pub fn back(&mut self) -> bool {
-        let moves = self.position().moves;
+        let moves = self.position().steps;
         if moves == 0 {
             return false;
         }
-        self.seek(Seek::Moves(moves - 1))
+        self.seek(Seek::Steps(moves - 1))
     }
 
     /// Moves to a position in the part of the run that has already been simulated. Returns whether
     /// the position or the clock changed.
     pub fn seek(&mut self, to: Seek) -> bool {
-        let moves_before = self.position().moves;
+        let moves_before = self.position().steps;
         let clock_before = self.clock;
 
         match to {
-            Seek::Moves(moves) => self.seek_step(moves),
+            Seek::Steps(moves) => self.seek_step(moves),
             Seek::Start => self.seek_step(0),
-            Seek::End => self.seek_step(self.frontier().moves),
+            Seek::End => self.seek_step(self.frontier().steps),
             Seek::Time(at) => self.seek_time(at),
             Seek::Record(id) => self.seek_step(self.step_of_record(id)),
             Seek::Next(kind) => self.seek_step(self.step_of_next_milestone(kind)),
@@ -401,22 +399,22 @@ impl Session {
         }
         self.regenerate_records();
 
-        self.position().moves != moves_before || self.clock != clock_before
+        self.position().steps != moves_before || self.clock != clock_before
     }
 
     /// Returns the step of the next milestone of a kind, or the frontier's if there is none.
     fn step_of_next_milestone(&self, kind: Option<Kind>) -> u64 {
-        let current = self.position().moves;
-        let next = self.milestones_of_kind(kind).find(|milestone| milestone.moves > current);
-        next.map_or(self.frontier().moves, |milestone| milestone.moves)
+        let current = self.position().steps;
+        let next = self.milestones_of_kind(kind).find(|milestone| milestone.steps > current);
+        next.map_or(self.frontier().steps, |milestone| milestone.steps)
     }
 
     /// Returns the step of the previous milestone of a kind, or 0 if there is none.
     fn step_of_previous_milestone(&self, kind: Option<Kind>) -> u64 {
-        let current = self.position().moves;
+        let current = self.position().steps;
         let earlier =
-            self.milestones_of_kind(kind).take_while(|milestone| milestone.moves < current);
-        earlier.last().map_or(0, |milestone| milestone.moves)
+            self.milestones_of_kind(kind).take_while(|milestone| milestone.steps < current);
+        earlier.last().map_or(0, |milestone| milestone.steps)
     }
 
     fn milestones_of_kind(&self, kind: Option<Kind>) -> impl Iterator<Item = &Milestone> {
@@ -428,9 +426,9 @@ impl Session {
 
     /// Moves to the position after `moves` steps, but not beyond the frontier.
     fn seek_step(&mut self, moves: u64) {
-        if moves >= self.frontier().moves {
+        if moves >= self.frontier().steps {
             self.rewound_state = None;
-        } else if moves != self.position().moves {
+        } else if moves != self.position().steps {
             let mut state = self.current.snapshot_before(moves);
             state.advance_to_step(moves);
             self.rewound_state = Some(state);
@@ -456,15 +454,15 @@ impl Session {
     /// Finds the step that produced a trace record, by replaying from an earlier snapshot. Returns
     /// the frontier's step if the record has not been produced yet.
     fn step_of_record(&self, id: EventId) -> u64 {
-        let last_step = self.frontier().moves;
+        let last_step = self.frontier().steps;
         let mut replay = self.current.restore_snapshot(|snapshot| snapshot.next_record() <= id);
         let mut sink = TraceSink::new(TraceLevel::Nothing);
-        while replay.position().moves < last_step && replay.next_record() <= id {
+        while replay.position().steps < last_step && replay.next_record() <= id {
             if !replay.driver.step(Instant(u64::MAX), &mut sink) {
                 break;
             }
         }
-        replay.position().moves
+        replay.position().steps
     }
 
     /// Replays the steps leading up to the current position, if their trace records have been
@@ -477,12 +475,12 @@ impl Session {
             return;
         }
 
-        let moves = self.position().moves;
+        let moves = self.position().steps;
         let mut replay = self
             .current
-            .restore_snapshot(|snapshot| snapshot.position().moves + REPLAY_STEPS_MIN <= moves);
+            .restore_snapshot(|snapshot| snapshot.position().steps + REPLAY_STEPS_MIN <= moves);
         let mut sink = TraceSink::new(TraceLevel::Everything);
-        while replay.position().moves < moves {
+        while replay.position().steps < moves {
             if !replay.driver.step(Instant(u64::MAX), &mut sink) {
                 break;
             }
@@ -534,7 +532,7 @@ impl Session {
 
     fn register_user_fault(&mut self, spec: FaultSpec, at: Instant) -> FaultId {
         let id = FaultId(self.faults.len() as u32 + 1);
-        self.faults.insert(id, Fault { id, spec, origin: Origin::Hand, at });
+        self.faults.insert(id, Fault { id, spec, origin: Origin::User, at });
         id
     }
 
@@ -559,7 +557,7 @@ impl Session {
         };
         self.inactive_branches.push(old_branch);
 
-        self.faults.retain(|_, fault| fault.origin != Origin::Hand || fault.at <= forked_at);
+        self.faults.retain(|_, fault| fault.origin != Origin::User || fault.at <= forked_at);
         self.commands.retain(|(at, _)| *at <= forked_at);
     }
 
@@ -624,7 +622,7 @@ fn intern_switch_name(session: &Session, name: &str) -> &'static str {
     if name == CAPACITY_LIMIT && session.scenario.has_unlimited_capacity() {
         return CAPACITY_LIMIT;
     }
-    let switches = session.scene().switches;
+    let switches = session.snapshot().switches;
     let Some((switch, _)) = switches.into_iter().find(|(switch, _)| *switch == name) else {
         log::warn!("this run has no switch `{name}`, so setting it has no effect");
         return "";
@@ -656,7 +654,7 @@ mod tests {
             (Seek::End, 1),
         ] {
             session.seek(to);
-            assert_eq!(session.panel().byzantine().len(), byzantine_nodes, "{to:?}");
+            assert_eq!(session.oracles().byzantine().len(), byzantine_nodes, "{to:?}");
         }
     }
 }

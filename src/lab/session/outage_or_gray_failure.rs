@@ -117,20 +117,20 @@ fn outage_at(session: &Session, node: Address, instant: Instant) -> Option<Outag
 
 /// Returns the last crash, pause, restart or resumption of a node up to an instant.
 fn last_state_change(session: &Session, node: Address, instant: Instant) -> Option<StateChange> {
-    let member = session.panel().truth().member(node)?;
+    let member = session.oracles().truth().member(node)?;
     // `changed` is the record of the node's latest state change, or the default if it has had none.
     if member.changed == EventId::default() {
         return None;
     }
     let changed_at = time_of(session, member.changed);
     if changed_at <= instant {
-        return Some(StateChange { state: member.life, at: changed_at });
+        return Some(StateChange { state: member.process_state, at: changed_at });
     }
 
     // The latest change came after `instant`, so search the timeline for an earlier one.
     let mut earlier = session.milestones().rev().skip_while(|milestone| milestone.at > instant);
-    earlier.find_map(|milestone| match milestone.what {
-        MilestoneEvent::Life(address, state) if address == node => {
+    earlier.find_map(|milestone| match milestone.event {
+        MilestoneEvent::StateChanged(address, state) if address == node => {
             Some(StateChange { state, at: milestone.at })
         }
         _ => None,

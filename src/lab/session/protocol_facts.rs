@@ -37,7 +37,7 @@ impl Session {
     /// Returns why the lab refuses to inject `fault` now, as a sentence for the user, or `None` if
     /// the fault can act.
     pub(crate) fn refusal(&self, fault: &FaultSpec) -> Option<String> {
-        self.scenario.refusal(fault, &self.scene(), self.custom.is_some())
+        self.scenario.refusal(fault, &self.snapshot(), self.custom.is_some())
     }
 }
 
@@ -115,7 +115,7 @@ mod tests {
     #[test]
     fn the_quorum_follows_a_switch() {
         let mut session = healthy("primary-backup", 1);
-        let needed = |session: &Session| session.quorum(&session.scene()).map(|it| it.needed);
+        let needed = |session: &Session| session.quorum(&session.snapshot()).map(|it| it.needed);
         assert_eq!(needed(&session), Some(2));
         session.apply(RunCommand::Set { switch: "copy_first".to_owned(), on: false });
         assert_eq!(needed(&session), Some(1));

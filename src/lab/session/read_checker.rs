@@ -15,7 +15,7 @@
 use imbl::OrdMap;
 
 use crate::lab::Scenario;
-use crate::lab::scenario::build_simulation::judged;
+use crate::lab::scenario::build_simulation::checked_properties;
 use crate::oracles::Operation;
 use crate::oracles::failures::{linearizable, regular_register};
 use crate::sim::client::DELETED;
@@ -54,7 +54,7 @@ impl ReadChecker {
         if scenario.is_service_graph() {
             return None;
         }
-        let properties = judged(scenario);
+        let properties = checked_properties(scenario);
         let guarantees_freshness = properties.contains(&linearizable::KIND.property)
             || properties.contains(&regular_register::KIND.property);
         Some(ReadChecker { allows_stale: !guarantees_freshness, ..ReadChecker::default() })
@@ -107,7 +107,7 @@ impl ReadChecker {
     /// Judges a request that has just ended. Returns `None` unless it is an incorrect read.
     pub(crate) fn judge(&self, request: &Operation) -> Option<BadRead> {
         let Op::Read { key } = request.op else { return None };
-        let Some((_, Outcome::Read(value))) = request.returned else { return None };
+        let Some((_, Outcome::Read(value))) = request.response else { return None };
         self.judge_read(key, value, request.called_at)
     }
 

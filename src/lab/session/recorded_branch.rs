@@ -195,14 +195,14 @@ impl Snapshot {
         self.silent_stalls.observe(&self.oracles, record.at);
         self.oracles.observe(record, signals);
 
-        let moves = self.position().moves;
+        let moves = self.position().steps;
         Milestone::of_record(record, moves, self.oracles.truth(), &mut self.milestone_dedup)
     }
 
     /// Takes the next step if it is due by `until`, and passes its records to the oracles so that
     /// their state matches the position. Returns whether a step was taken.
     pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
-        invariant!(sink.keep == TraceLevel::Everything);
+        invariant!(sink.level == TraceLevel::Everything);
         let stepped = self.step_driver(until, sink);
         // `History` already has the notes and signals of a replayed step, so discard them.
         self.take_notes();
@@ -215,7 +215,7 @@ impl Snapshot {
     /// Advances until `moves` steps have been taken since the start of the run.
     pub fn advance_to_step(&mut self, moves: u64) {
         let mut sink = TraceSink::new(TraceLevel::Everything);
-        while self.position().moves < moves {
+        while self.position().steps < moves {
             if !self.step(Instant(u64::MAX), &mut sink) {
                 break;
             }
@@ -271,13 +271,13 @@ impl Timeline {
 
     /// Extends the branch by one simulation step, if one is due by `until`. Returns whether it did.
     pub fn extend(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
-        invariant!(sink.keep == TraceLevel::Everything);
+        invariant!(sink.level == TraceLevel::Everything);
         let frontier = Arc::make_mut(&mut self.frontier);
         let stepped = frontier.step_driver(until, sink);
         // The world can emit a record without taking a step, and the trace must not lose it.
         self.history.log_step(frontier, sink);
 
-        let moves = frontier.position().moves;
+        let moves = frontier.position().steps;
         let is_snapshot_due = stepped && moves.is_multiple_of(self.recent_interval);
         if is_snapshot_due && frontier.size() <= SNAPSHOT_PENDING_MAX {
             self.snapshots.insert(moves, Arc::new(frontier.clone()));
@@ -327,7 +327,7 @@ impl Timeline {
         branch.name = name;
         branch.forked_at = Some(position);
         branch.history.truncate(fork.next_record());
-        branch.snapshots.retain(|step, _| *step <= position.moves);
+        branch.snapshots.retain(|step, _| *step <= position.steps);
         branch.frontier = Arc::new(fork);
         branch
     }
@@ -347,7 +347,7 @@ impl Timeline {
 
     /// Returns a copy of the newest snapshot at or before the position `moves`.
     pub fn snapshot_before(&self, moves: u64) -> Snapshot {
-        self.restore_snapshot(|snapshot| snapshot.position().moves <= moves)
+        self.restore_snapshot(|snapshot| snapshot.position().steps <= moves)
     }
 }
 
@@ -377,7 +377,7 @@ impl History {
         self.reactions.extend(notes.reactions, oldest);
         self.cargo.extend(notes.cargo, oldest);
 
-        let moves = frontier.position().moves;
+        let moves = frontier.position().steps;
         let mut signals = Vec::new();
         for record in sink.records.drain(..) {
             let milestone = frontier.observe(&record, &mut signals);
@@ -398,7 +398,7 @@ impl History {
     }
 
     fn log_milestone(&mut self, milestone: Milestone, record: &Record) {
-        if let MilestoneEvent::Leads { who: leader, .. } = milestone.what {
+        if let MilestoneEvent::Elected { leader, .. } = milestone.event {
             self.faults.observe_leader(record, leader);
         }
         self.milestones.push_back(milestone);
@@ -430,9 +430,9 @@ impl History {
                 self.status_changes.push_back(StatusChange { record: record.id, fault, status });
             }
             // One of the fault's low-level effects was applied.
-            EventKind::Pulled { fault, lever: ref primitive } => {
+            EventKind::PrimitiveApplied { fault, primitive: ref primitive } => {
                 if !self.fault_targets.contains_key(&fault)
-                    && let Some(target_nodes) = primitive.held()
+                    && let Some(target_nodes) = primitive.targets()
                 {
                     let (first_group, _) = primitive.groups();
                     let named = first_group.resolved().unwrap_or_default();

@@ -108,7 +108,7 @@ impl Contract {
 
     /// Classifies a request that ended at the time `ended`.
     pub(crate) fn status_of(&self, request: &Operation, ended: Instant) -> Status {
-        let outcome = request.returned.map(|(_, outcome)| outcome);
+        let outcome = request.response.map(|(_, outcome)| outcome);
         self.status(outcome, ended.since(request.called_at))
     }
 
@@ -369,7 +369,7 @@ impl RequestLog {
     /// Logs `record` if it is the start or the timeout of a client's attempt.
     pub(crate) fn observe_attempt(&mut self, record: &Record) {
         // `Patience` is the timer of one attempt. Its name does not depend on the serial number.
-        const TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
+        const TIMER: &str = ClientTimer::AttemptTimeout { serial: 0 }.name();
         let Some(Address::Client(_)) = record.who else { return };
         let event = match record.what {
             EventKind::Client(ClientReport::Called { .. }) => AttemptEvent::First,

@@ -59,7 +59,7 @@ fn pin_to_hit_domain(session: &Session, planned: &mut PlannedFault, id: FaultId)
         // fault is injected before the events of its instant.
         planned.at = Span(applied.at.0 + 1);
     }
-    planned.fault = planned.fault.clone().aimed(|_| Some(Target::Node(first)));
+    planned.fault = planned.fault.clone().with_resolved_targets(|_| Some(Target::Node(first)));
 }
 
 /// Returns the lowest node of the domain that contains `member`.
@@ -79,7 +79,7 @@ pub(super) fn restore(before: &Scenario, changed: &mut Scenario) {
         let mut fault = planned.fault.clone();
         restore_domain(before, changed, &mut fault);
         if planned.id.starts_with(USER_FAULT_PREFIX) {
-            fault = fault.aimed(|target| first_instance(before, changed, target));
+            fault = fault.with_resolved_targets(|target| first_instance(before, changed, target));
         }
         changed.faults[index].fault = fault;
     }

@@ -156,7 +156,9 @@ impl Change {
         let current = scenario.protocol.entry();
         PROTOCOLS
             .iter()
-            .filter(|entry| entry.name != current.name && entry.judged.contains(&"linearizable"))
+            .filter(|entry| {
+                entry.name != current.name && entry.properties.contains(&"linearizable")
+            })
             .map(|entry| Change::Algorithm(entry.name))
             .filter(|change| change.apply(scenario).is_some())
             .collect()
@@ -283,8 +285,9 @@ fn more_tolerant_sizes(scenario: &Scenario) -> BTreeSet<u16> {
     let bound_with = |nodes| bound(&scenario.protocol, nodes);
     let current = bound_with(scenario.nodes);
     let larger = scenario.nodes + 1..=scenario.nodes + MORE_NODES_MAX;
-    let for_crashes = larger.clone().find(|nodes| bound_with(*nodes).down > current.down);
-    let for_byzantine = larger.clone().find(|nodes| bound_with(*nodes).liars > current.liars);
+    let for_crashes = larger.clone().find(|nodes| bound_with(*nodes).crashed > current.crashed);
+    let for_byzantine =
+        larger.clone().find(|nodes| bound_with(*nodes).byzantine > current.byzantine);
     [for_crashes, for_byzantine].into_iter().flatten().collect()
 }
 

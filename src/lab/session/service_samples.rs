@@ -247,12 +247,12 @@ impl InstanceState {
     fn observe_event(&mut self, event: &ProtocolEvent) {
         match *event {
             ProtocolEvent::Impaired { by } => _ = self.impairments.insert(by),
-            ProtocolEvent::Mended { by } => _ = self.impairments.remove(by),
+            ProtocolEvent::Recovered { by } => _ = self.impairments.remove(by),
             // The instance's queue is full, or all connections of one of its pools are taken.
-            ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
+            ProtocolEvent::Overloaded { .. } | ProtocolEvent::PoolExhausted { .. } => {
                 self.is_overloaded = true;
             }
-            ProtocolEvent::Relieved => self.is_overloaded = false,
+            ProtocolEvent::OverloadCleared => self.is_overloaded = false,
             ProtocolEvent::Suspects(node) => _ = self.ejected.insert(node),
             ProtocolEvent::Trusts(node) => _ = self.ejected.remove(&node),
             ProtocolEvent::Instance(InstanceEvent::Starting) => self.is_starting = true,
@@ -274,7 +274,9 @@ impl InstanceState {
     fn observe(&mut self, event: &EventKind) {
         match event {
             EventKind::Booted => *self = InstanceState::default(),
-            EventKind::Life(process_state) => self.is_down = *process_state != ProcessState::Up,
+            EventKind::StateChanged(process_state) => {
+                self.is_down = *process_state != ProcessState::Up
+            }
             EventKind::Noted(event) => self.observe_event(event),
             EventKind::Call(event) => self.count_message(*event),
             _ => {}
@@ -343,7 +345,10 @@ impl Meter {
             EventKind::Healed(fault) => {
                 self.current.faults.remove(fault);
             }
-            EventKind::Booted | EventKind::Life(_) | EventKind::Noted(_) | EventKind::Call(_) => {
+            EventKind::Booted
+            | EventKind::StateChanged(_)
+            | EventKind::Noted(_)
+            | EventKind::Call(_) => {
                 if let Some(address) = record.who
                     && let Some(member) = self.members.get_mut(&address)
                 {
@@ -379,9 +384,9 @@ impl Meter {
     /// Counts a client's report in the current sample. A request counts as succeeded or failed only
     /// once, by the result of its first attempt.
     fn count_client_report(&mut self, client: Address, report: &ClientReport) {
-        let services = &self.layout.parts;
+        let services = &self.layout.services;
         // Find the service that this client stands for. `copies` lists a service's addresses.
-        let index = services.iter().position(|service| service.copies().next() == Some(client));
+        let index = services.iter().position(|service| service.instances().next() == Some(client));
         let Some(index) = index else { return };
         let counts = &mut self.current.services[index];
 
@@ -397,7 +402,7 @@ impl Meter {
                 counts.responses += 1;
                 counts.stale_responses += u32::from(outcome == Outcome::OLD);
             }
-            ClientReport::GaveUp { call, .. } => {
+            ClientReport::Abandoned { call, .. } => {
                 let was_retried = self.retried.remove(&(client, call.serial));
                 counts.failed += u32::from(!was_retried);
             }
@@ -411,7 +416,7 @@ impl Meter {
                 counts.within_slo += u32::from(attempt.answered && attempt.took <= self.slo);
             }
             // The client's health check took an instance out of rotation, or put it back.
-            ClientReport::Judged { node, healthy, .. } => {
+            ClientReport::HealthChanged { node, healthy, .. } => {
                 let Some(member) = self.members.get_mut(&client) else { return };
                 if healthy {
                     member.ejected.remove(&node);
@@ -426,15 +431,17 @@ impl Meter {
     fn take_sample(&mut self) {
         let mut services =
             std::mem::replace(&mut self.current.services, zeroed_counters(&self.layout));
-        for (service, resolved) in services.iter_mut().zip(&self.layout.parts) {
+        for (service, resolved) in services.iter_mut().zip(&self.layout.services) {
             let instances: Vec<&InstanceState> =
-                resolved.copies().map(|address| &self.members[&address]).collect();
+                resolved.instances().map(|address| &self.members[&address]).collect();
             service.instances = STATES.map(|state| {
                 instances.iter().filter(|instance| instance.is_in_state(state)).count() as u16
             });
             service.totals = sum_totals(&instances);
-            for (dependency, callee) in service.dependencies.iter_mut().zip(&resolved.needs) {
-                dependency.in_rotation = count_in_rotation(&instances, &self.layout.parts[*callee]);
+            for (dependency, callee) in service.dependencies.iter_mut().zip(&resolved.dependencies)
+            {
+                dependency.in_rotation =
+                    count_in_rotation(&instances, &self.layout.services[*callee]);
             }
         }
         self.samples.push_back(Arc::new(Sample { services, faults: self.current.faults.clone() }));
@@ -444,10 +451,10 @@ impl Meter {
 /// Returns zeroed counters for every service.
 fn zeroed_counters(layout: &ServiceGraph) -> Vec<Service> {
     layout
-        .parts
+        .services
         .iter()
         .map(|service| Service {
-            dependencies: vec![Dependency::default(); service.needs.len()],
+            dependencies: vec![Dependency::default(); service.dependencies.len()],
             ..Service::default()
         })
         .collect()
@@ -455,9 +462,9 @@ fn zeroed_counters(layout: &ServiceGraph) -> Vec<Service> {
 
 /// Returns the position of `instance`'s service among the dependencies of the service `caller`.
 fn dependency_index(layout: &ServiceGraph, caller: usize, instance: Address) -> Option<usize> {
-    let callee = layout.of(instance)?;
-    let mut dependencies = layout.parts[caller].needs.iter();
-    dependencies.position(|index| std::ptr::eq(&raw const layout.parts[*index], callee))
+    let callee = layout.service_of(instance)?;
+    let mut dependencies = layout.services[caller].dependencies.iter();
+    dependencies.position(|index| std::ptr::eq(&raw const layout.services[*index], callee))
 }
 
 fn sum_totals(instances: &[&InstanceState]) -> Totals {
@@ -475,13 +482,13 @@ fn sum_totals(instances: &[&InstanceState]) -> Totals {
 fn count_in_rotation(callers: &[&InstanceState], callee: &ResolvedService) -> u16 {
     let is_used =
         |instance: &Address| callers.iter().any(|caller| !caller.ejected.contains(instance));
-    let used = callee.copies().filter(is_used).count();
-    let all = callee.spec.copies;
+    let used = callee.instances().filter(is_used).count();
+    let all = callee.spec.replicas;
 
     // Count every instance as in rotation if the healthy fraction is below the load balancer's
     // panic threshold. Below that threshold, callers ignore health checks and send requests to all
     // instances.
-    let threshold_ppm = u64::from(callee.spec.check.keep.as_ppm());
+    let threshold_ppm = u64::from(callee.spec.effective_check().panic_threshold.as_ppm());
     let is_below_threshold = (used as u64) * 1_000_000 < threshold_ppm * u64::from(all);
     if is_below_threshold { all } else { used as u16 }
 }

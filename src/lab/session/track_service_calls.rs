@@ -281,7 +281,7 @@ impl CallMeter {
                 self.update_instance(address, *event);
             }
             // A crashed instance awaits no responses, and its phase goes back to the default.
-            (EventKind::Life(ProcessState::Down), _) => {
+            (EventKind::StateChanged(ProcessState::Down), _) => {
                 self.forget_attempts(address);
                 self.instances.entry(address).or_default().phase = Phase::Running;
             }
@@ -316,7 +316,7 @@ impl CallMeter {
                 history.succeeded(now);
                 history.open.remove(&request);
             }
-            ClientReport::GaveUp { .. } => {
+            ClientReport::Abandoned { .. } => {
                 history.failed(CallFailure::Error, now);
                 history.open.remove(&request);
             }

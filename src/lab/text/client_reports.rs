@@ -1,7 +1,7 @@
 //! Describes the trace events of clients and health monitors: requests, retries, responses and
 //! the results of health checks.
 
-use super::durations::span;
+use super::durations::format_duration;
 use crate::mechanisms::title;
 use crate::sim::client::breaker_state::Circuit;
 use crate::sim::{Address, CallId, ClientReport, Op, Outcome};
@@ -15,16 +15,20 @@ pub(super) fn describe_terse(report: &ClientReport) -> String {
             format!("{} retries at {to}, attempt {}", call.client, call.attempt)
         }
         ClientReport::Returned { call, op, outcome } => format!("{} {op}: {outcome}", call.client),
-        ClientReport::Spared { call, by: mechanism } => {
+        ClientReport::Suppressed { call, by: mechanism } => {
             format!("the {mechanism} rejects a request from {}", call.client)
         }
         ClientReport::Circuit { call, node, state } => describe_circuit(*call, *node, *state),
-        ClientReport::GaveUp { call, op } => format!("{} {op}: timed out", call.client),
+        ClientReport::Abandoned { call, op } => format!("{} {op}: timed out", call.client),
         ClientReport::Saw(observation) if observation.answered => {
-            format!("response from {} in {}", observation.node, span(observation.took))
+            format!("response from {} in {}", observation.node, format_duration(observation.took))
         }
         ClientReport::Saw(observation) => {
-            format!("no response from {} within {}", observation.node, span(observation.took))
+            format!(
+                "no response from {} within {}",
+                observation.node,
+                format_duration(observation.took)
+            )
         }
         ClientReport::Avoided { call, node, by: mechanism } => {
             format!("{} avoids {node} because of the {mechanism}", call.client)
@@ -32,13 +36,13 @@ pub(super) fn describe_terse(report: &ClientReport) -> String {
         ClientReport::Watches { probe, within } => {
             format!(
                 "starts monitoring with {probe}, which detects a crash within {}",
-                span(*within)
+                format_duration(*within)
             )
         }
-        ClientReport::Judged { node, healthy: true, by } => {
+        ClientReport::HealthChanged { node, healthy: true, by } => {
             format!("reports {node} healthy again ({by})")
         }
-        ClientReport::Judged { node, healthy: false, by } => {
+        ClientReport::HealthChanged { node, healthy: false, by } => {
             format!("reports {node} unhealthy ({by})")
         }
     }
@@ -46,7 +50,7 @@ pub(super) fn describe_terse(report: &ClientReport) -> String {
 
 fn describe_circuit(call: CallId, node: Option<Address>, state: Circuit) -> String {
     let for_node = node.map_or_else(String::new, |node| format!(" for {node}"));
-    format!("{}: circuit breaker{for_node} {}", call.client, state.word())
+    format!("{}: circuit breaker{for_node} {}", call.client, state.name())
 }
 
 /// Describes an operation: `write of k2`.
@@ -72,13 +76,13 @@ pub(super) fn describe_in_prose(report: &ClientReport) -> String {
             };
             format!("{}'s {} {result}", call.client, describe_op(*op))
         }
-        ClientReport::Spared { call, by: mechanism } => {
+        ClientReport::Suppressed { call, by: mechanism } => {
             format!("the {} blocked an attempt at request {call}", title(mechanism))
         }
         ClientReport::Circuit { call, state, .. } => {
-            format!("the circuit breaker of {} is {}", call.client, state.word())
+            format!("the circuit breaker of {} is {}", call.client, state.name())
         }
-        ClientReport::GaveUp { call, op } => {
+        ClientReport::Abandoned { call, op } => {
             format!("{}'s {} timed out", call.client, describe_op(*op))
         }
         ClientReport::Saw(observation) => {
@@ -91,7 +95,7 @@ pub(super) fn describe_in_prose(report: &ClientReport) -> String {
         ClientReport::Watches { probe, .. } => {
             format!("a monitor started its health checks ({probe})")
         }
-        ClientReport::Judged { node, healthy, .. } => {
+        ClientReport::HealthChanged { node, healthy, .. } => {
             let health = if *healthy { "healthy" } else { "unhealthy" };
             format!("a monitor reported {node} as {health}")
         }

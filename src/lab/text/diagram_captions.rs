@@ -23,20 +23,20 @@ pub(crate) fn local_event(record: &Record, terms: &Terminology) -> String {
         EventKind::Noted(event) => {
             protocol_event(address, event).unwrap_or_else(|| describe(record, terms))
         }
-        EventKind::Client(ClientReport::GaveUp { .. })
+        EventKind::Client(ClientReport::Abandoned { .. })
             if service_events::is_service_graph(terms) =>
         {
             format!("{address}: request fails")
         }
-        EventKind::Client(ClientReport::GaveUp { .. }) => format!("{address} times out"),
-        EventKind::Client(ClientReport::Judged { node: target, healthy, .. }) => {
+        EventKind::Client(ClientReport::Abandoned { .. }) => format!("{address} times out"),
+        EventKind::Client(ClientReport::HealthChanged { node: target, healthy, .. }) => {
             format!("{address}: {target} {}", if *healthy { "healthy" } else { "unhealthy" })
         }
         EventKind::Client(ClientReport::Avoided { node: target, .. }) => {
             format!("{address} avoids {target}")
         }
         EventKind::Client(ClientReport::Circuit { state, .. }) => {
-            format!("{address}: circuit {}", state.word())
+            format!("{address}: circuit {}", state.name())
         }
         _ => describe(record, terms),
     }
@@ -49,14 +49,16 @@ fn protocol_event(address: Address, event: &ProtocolEvent) -> Option<String> {
             format!("{address} becomes a candidate")
         }
         // `is_alone` is true for a leader or a primary.
-        ProtocolEvent::Role { role, .. } if !role.is_alone() => format!("{address} steps down"),
+        ProtocolEvent::Role { role, .. } if !role.is_leader_or_primary() => {
+            format!("{address} steps down")
+        }
         ProtocolEvent::Decided { .. } => format!("{address} learns the decision"),
         ProtocolEvent::Accuses { culprit, .. } => format!("{address} proves {culprit} Byzantine"),
         ProtocolEvent::Overloaded { waiting } => format!("{address} overloaded, {waiting} queued"),
-        ProtocolEvent::Taken { waiting, .. } => {
+        ProtocolEvent::PoolExhausted { waiting, .. } => {
             format!("{address}: pool exhausted, {waiting} queued")
         }
-        ProtocolEvent::Relieved => format!("{address}: overload ends"),
+        ProtocolEvent::OverloadCleared => format!("{address}: overload ends"),
         _ => return None,
     })
 }

@@ -4,13 +4,8 @@
 //! `Span` and `Instant` both count microseconds.
 
 use crate::oracles::finding::{format_exact, format_with_slo};
-use crate::sim::event_and_timer_text::format_duration;
+pub(crate) use crate::sim::event_and_timer_text::format_duration;
 use crate::sim::{Instant, Span};
-
-/// Formats a duration with two or three significant digits: `12 ms`, `1.2 s`, `350 us`.
-pub fn span(span: Span) -> String {
-    format_duration(span)
-}
 
 /// Formats an elapsed time against its limit: `42 of 250 ms`.
 pub fn of(elapsed: Span, limit: Span) -> String {
@@ -19,7 +14,7 @@ pub fn of(elapsed: Span, limit: Span) -> String {
     if is_in_millis(elapsed) && is_in_millis(limit) {
         return format!("{} of {}", elapsed.0 / 1_000, format_exact(limit));
     }
-    format!("{} of {}", span(elapsed), format_exact(limit))
+    format!("{} of {}", format_duration(elapsed), format_exact(limit))
 }
 
 /// Formats the time that a request has taken against its SLO: `42 of 250 ms`, or
@@ -39,7 +34,11 @@ pub fn instant(at: Instant) -> String {
 /// Formats the time elapsed since `at`: `12 ms ago`, or `just now`.
 pub fn ago(now: Instant, at: Instant) -> String {
     let elapsed = now.since(at);
-    if elapsed < Span::millis(1) { "just now".to_owned() } else { format!("{} ago", span(elapsed)) }
+    if elapsed < Span::millis(1) {
+        "just now".to_owned()
+    } else {
+        format!("{} ago", format_duration(elapsed))
+    }
 }
 
 #[cfg(test)]
@@ -69,7 +68,7 @@ mod tests {
         let written =
             [(900, "900 us"), (12_345, "12 ms"), (2_049_000, "2.0 s"), (61_000_000, "61 s")];
         for (us, text) in written {
-            assert_eq!(span(Span(us)), text);
+            assert_eq!(format_duration(Span(us)), text);
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! | Function | Returns | Example |
 //! |---|---|---|
-//! | `broke` | What the fault did | `n1 paused` |
+//! | `describe_effect` | What the fault did | `n1 paused` |
 //! | `describe_with_status` | The same, allowing for latent faults | `n1 is set to leak memory` |
 //! | `fault_name` | Its class and variant | `timing: GC pause` |
 //! | `loud` | A banner for the moment of injection | `PAUSED` |
@@ -61,7 +61,7 @@ impl Subject {
 
 /// Describes what a fault did: `n1 crashed`. For a fault that targets the leader, it names the node
 /// that was leader at the time.
-pub fn broke(session: &Session, fault: &Fault) -> String {
+pub fn describe_effect(session: &Session, fault: &Fault) -> String {
     let spec = &fault.spec;
     if let Some(effect) = spec.scripted_effect() {
         return effect;
@@ -98,8 +98,8 @@ fn describe_waiting(session: &Session, spec: &FaultSpec) -> Option<String> {
             TriggerEvent::Commits if has_transactions && *times == 1 => {
                 "until the coordinator commits".to_owned()
             }
-            _ if *times == 1 => format!("until {}", event.words()),
-            _ => format!("until {}, {times} times", event.words()),
+            _ if *times == 1 => format!("until {}", event.phrase()),
+            _ => format!("until {}, {times} times", event.phrase()),
         }
     } else if matches!(spec.target(), Some(Target::Leader | Target::NextLeader)) {
         "for a leader".to_owned()
@@ -164,7 +164,7 @@ pub(crate) fn describe_with_status(
     use FaultSpec as F;
     let targets = session.targets_of(fault.id).unwrap_or_default();
     if status != FaultStatus::Dormant || targets.is_empty() {
-        return broke(session, fault);
+        return describe_effect(session, fault);
     }
 
     let nodes = names(targets, NAMES_MAX);
@@ -192,11 +192,11 @@ pub(crate) fn describe_with_status(
         }
         F::GrayLink { .. } => format!("{nodes} {has} a lossy link to clients"),
         F::FlipBit { .. } if !is_sudden(&fault.spec) => format!("{nodes} {is} set to flip bits"),
-        F::WrongCore { .. } => format!("{nodes} {has} a faulty CPU core"),
+        F::FaultyCore { .. } => format!("{nodes} {has} a faulty CPU core"),
         F::Surge { factor } => format!("the load is set to rise {factor}-fold"),
         // For any other fault, use the same description as for an active fault, since it is true
         // even before the fault has an effect.
-        _ => broke(session, fault),
+        _ => describe_effect(session, fault),
     }
 }
 
@@ -235,7 +235,10 @@ pub fn fault(session: &Session, fault: &Fault) -> String {
         Target::Nodes(nodes.to_vec())
     };
     // `aimed` replaces each target for which the closure returns `Some`.
-    let resolved = fault.spec.clone().aimed(|target| (target == role).then(|| affected.clone()));
+    let resolved = fault
+        .spec
+        .clone()
+        .with_resolved_targets(|target| (target == role).then(|| affected.clone()));
     resolved.to_string()
 }
 
@@ -329,12 +332,12 @@ fn effect(spec: &FaultSpec, subject: &Subject, targets: &[Address]) -> String {
         F::GrayContent { .. } => format!("{nodes} serve{s} corrupt data"),
         F::GrayLink { rate, .. } => format!("{} requests to {nodes} are lost", quantifier(*rate)),
         F::Equivocate { .. } => format!("{nodes} send{s} conflicting messages"),
-        F::Lie { says: LieKind::Denial, .. } => format!("{nodes} retract{s} earlier messages"),
+        F::Lie { kind: LieKind::Denial, .. } => format!("{nodes} retract{s} earlier messages"),
         F::Lie { .. } => format!("{nodes} send{s} false messages"),
         F::Withhold { .. } => format!("{nodes} withhold{s} messages from some nodes"),
         F::Replay { .. } => format!("{nodes} replay{s} old messages"),
         F::FlipBit { place, .. } => describe_bit_flip(*place, nodes),
-        F::WrongCore { .. } => format!("a CPU core on {nodes} miscalculates"),
+        F::FaultyCore { .. } => format!("a CPU core on {nodes} miscalculates"),
         F::Correlated { domain, name, effect, .. } => {
             describe_correlated(*domain, name.as_deref(), *effect, targets)
         }
@@ -350,7 +353,7 @@ fn effect(spec: &FaultSpec, subject: &Subject, targets: &[Address]) -> String {
             let rollout = if every.is_some() { ", rolled out in stages" } else { "" };
             format!("{change}{rollout}")
         }
-        F::OwnSetting { .. } => format!("{nodes} {has} different settings"),
+        F::DivergentSetting { .. } => format!("{nodes} {has} different settings"),
         F::SoftwareBug { .. } => format!("{nodes} {has} a software bug"),
         F::Surge { factor } => format!("clients send {factor} times as many requests"),
         F::Burst { calls } => format!("{calls} requests arrived at once"),
@@ -403,7 +406,7 @@ fn describe_correlated(
     effect: Effect,
     targets: &[Address],
 ) -> String {
-    let kind = domain.word();
+    let kind = domain.name();
     let subject = match (name, targets) {
         (Some(name), _) => format!("{kind} {name}"),
         (None, []) => format!("a {kind}"),
@@ -464,9 +467,9 @@ pub fn loud(spec: &FaultSpec) -> &'static str {
         F::Gray { .. } | F::GrayLink { .. } | F::GrayContent { .. } | F::Leak { .. } => "GRAY",
         F::Equivocate { .. } | F::Lie { .. } | F::Withhold { .. } | F::Replay { .. } => "BYZANTINE",
         F::FlipBit { .. } => "BIT FLIP",
-        F::WrongCore { .. } => "CORRUPTION",
+        F::FaultyCore { .. } => "CORRUPTION",
         F::Correlated { .. } => "CORRELATED",
-        F::Config { .. } | F::OwnSetting { .. } => "BAD CONFIG",
+        F::Config { .. } | F::DivergentSetting { .. } => "BAD CONFIG",
         F::SoftwareBug { .. } => "BUG",
         F::Surge { .. } | F::Burst { .. } => "OVERLOAD",
         F::Partition { .. } => "PARTITION",
@@ -507,7 +510,7 @@ pub const fn mark(spec: &FaultSpec) -> &'static str {
         F::Withhold { .. } => "withholding",
         F::Replay { .. } => "replay",
         F::FlipBit { .. } => "bit flip",
-        F::WrongCore { .. } => "faulty core",
+        F::FaultyCore { .. } => "faulty core",
         F::Correlated { effect: Effect::PowerLoss, .. } => "power loss",
         F::Correlated { effect: Effect::CutOff, .. } => "partitioned",
         F::Correlated { effect: Effect::Poison, .. } => "crash loop",
@@ -515,7 +518,7 @@ pub const fn mark(spec: &FaultSpec) -> &'static str {
         F::Config { change: Change::NoSync, .. } => "no fsync",
         F::Config { change: Change::SlowTimers(_), .. } => "slow timers",
         F::Config { change: Change::BadVersion, .. } => "bad release",
-        F::OwnSetting { .. } => "config drift",
+        F::DivergentSetting { .. } => "config drift",
         F::SoftwareBug { .. } => "software bug",
         F::Surge { .. } | F::Burst { .. } => "overload",
         F::Partition { kind: Cut::Complete, isolate } if is_group(isolate) => "split",

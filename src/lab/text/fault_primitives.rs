@@ -15,7 +15,7 @@ const NAMES_MAX: usize = 5;
 /// `blocks the link n1 → n2`.
 pub(super) fn effect(primitive: &FaultPrimitive) -> String {
     match primitive {
-        FaultPrimitive::Link { from, to, fate: impairment } => {
+        FaultPrimitive::Link { from, to, impairment } => {
             let verb = link_verb(impairment);
             format!("{verb} the link {} → {}", describe_targets(from), describe_targets(to))
         }
@@ -27,10 +27,10 @@ pub(super) fn effect(primitive: &FaultPrimitive) -> String {
             ProcessState::Paused => format!("pauses {}", describe_targets(node)),
             ProcessState::Down => format!("crashes {}", describe_targets(node)),
         },
-        FaultPrimitive::Disk { node, mood: mode, .. } => {
-            format!("sets the disk mode of {} to {}", describe_targets(node), mode.word())
+        FaultPrimitive::Disk { node, durability: mode, .. } => {
+            format!("sets the disk mode of {} to {}", describe_targets(node), mode.name())
         }
-        FaultPrimitive::Write { node, trouble: fault } => match fault {
+        FaultPrimitive::Write { node, fault } => match fault {
             DiskFault::Slow(by) => {
                 format!("delays each disk write of {} by {by}", describe_targets(node))
             }
@@ -52,7 +52,7 @@ pub(super) fn effect(primitive: &FaultPrimitive) -> String {
         FaultPrimitive::Gray { node, rate, delay } => {
             format!("delays {rate} of the requests to {} by {delay}", describe_targets(node))
         }
-        FaultPrimitive::Reject { node, how: Rejection::Refused, .. } => {
+        FaultPrimitive::Reject { node, rejection: Rejection::Refused, .. } => {
             format!("refuses connections to {}", describe_targets(node))
         }
         FaultPrimitive::Reject { node, rate, .. } => {
@@ -66,7 +66,7 @@ pub(super) fn effect(primitive: &FaultPrimitive) -> String {
             )
         }
         FaultPrimitive::Setting { node, setting } => misconfiguration(node, *setting),
-        FaultPrimitive::Turn { node, .. } => {
+        FaultPrimitive::OverrideSwitch { node, .. } => {
             format!("changes a setting on {} only", describe_targets(node))
         }
         FaultPrimitive::Surge { factor, .. } => format!("multiplies the request rate by {factor}"),
@@ -77,8 +77,8 @@ pub(super) fn effect(primitive: &FaultPrimitive) -> String {
             format!("makes {} acknowledge before fsync", describe_targets(node))
         }
         FaultPrimitive::Lie { node, lie } => byzantine_behaviour(node, lie),
-        FaultPrimitive::Corrupt { node, spot: site, .. } => {
-            format!("flips bits {} {}", site.words(), describe_targets(node))
+        FaultPrimitive::Corrupt { node, site, .. } => {
+            format!("flips bits {} {}", site.phrase(), describe_targets(node))
         }
     }
 }
@@ -104,8 +104,8 @@ fn describe_targets(target: &NodeSelector) -> String {
         NodeSelector::Unchosen(_) => "all others".to_owned(),
         NodeSelector::Nodes => "all nodes".to_owned(),
         NodeSelector::Clients => "all clients".to_owned(),
-        NodeSelector::Domain(domain, _) => format!("a {}", domain.word()),
-        NodeSelector::Outside(domain, _) => format!("all nodes outside a {}", domain.word()),
+        NodeSelector::Domain(domain, _) => format!("a {}", domain.name()),
+        NodeSelector::Outside(domain, _) => format!("all nodes outside a {}", domain.name()),
         NodeSelector::BeyondBridge => "all nodes beyond the bridge node".to_owned(),
     }
 }
@@ -129,11 +129,11 @@ fn misconfiguration(node: &NodeSelector, setting: Setting) -> String {
 fn byzantine_behaviour(node: &NodeSelector, lie: &Lie) -> String {
     let nodes = describe_targets(node);
     match lie {
-        Lie::Tell { says: kind, to: None } => {
-            format!("makes {nodes} {}", kind.words())
+        Lie::Forge { kind, to: None } => {
+            format!("makes {nodes} {}", kind.phrase())
         }
-        Lie::Tell { says: kind, to: Some(to) } => {
-            format!("makes {nodes} {} to {}", kind.words(), describe_targets(to))
+        Lie::Forge { kind, to: Some(to) } => {
+            format!("makes {nodes} {} to {}", kind.phrase(), describe_targets(to))
         }
         Lie::Equivocate { second } => {
             format!("makes {nodes} equivocate towards {}", describe_targets(second))

@@ -4,7 +4,7 @@
 //! A *scripted* fault carries one line of a script, such as the loss of one message. It has its own
 //! wording, and no duration is given for it.
 
-use super::fault_descriptions::{broke, is_sudden, lasts, names};
+use super::fault_descriptions::{describe_effect, is_sudden, lasts, names};
 use crate::faults;
 use crate::faults::classes::crash_recovery::CRASH_RECOVERY;
 use crate::faults::classes::crash_stop::CRASH_STOP;
@@ -117,7 +117,7 @@ fn present_effect(session: &Session, fault: &Fault) -> String {
     let targets = session.targets_of(fault.id).unwrap_or_default();
     let is_scripted = fault.spec.script_step().is_some();
     if is_scripted || targets.is_empty() {
-        return broke(session, fault);
+        return describe_effect(session, fault);
     }
 
     // If the targets can be named as one service, use that name, which is singular.
@@ -150,15 +150,15 @@ fn present_effect(session: &Session, fault: &Fault) -> String {
         }
         F::FrozenDisk { .. } => format!("the disk on {subject} stalls"),
         F::FlipBit { place, .. } if is_sudden(&fault.spec) => {
-            format!("a bit flips {} {subject}", place.words())
+            format!("a bit flips {} {subject}", place.phrase())
         }
         // `broke` ends with the bare rate: "the link from n1 to n2 drops 50%".
-        F::ChannelOmission { .. } => format!("{} of the messages", broke(session, fault)),
+        F::ChannelOmission { .. } => format!("{} of the messages", describe_effect(session, fault)),
         F::Burst { .. } => "a burst of requests arrives".to_owned(),
         F::Correlated { domain, effect: Effect::PowerLoss, .. } => {
-            format!("the {} of {subject} loses power", domain.word())
+            format!("the {} of {subject} loses power", domain.name())
         }
-        _ => broke(session, fault),
+        _ => describe_effect(session, fault),
     }
 }
 

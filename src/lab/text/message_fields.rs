@@ -165,7 +165,7 @@ pub(crate) fn all(
 
     // Add the carried value, unless a field has named it already. A response that has read no value
     // gets no addition.
-    let is_client_value = matches!(message.asks(), Some(Op::Write { .. }))
+    let is_client_value = matches!(message.requested_op(), Some(Op::Write { .. }))
         || message.answers().and_then(message_label::value_read).is_some();
     let is_in_field = fields.iter().any(|field| ["value", "block", "digest"].contains(field));
     if is_client_value {

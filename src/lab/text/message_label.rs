@@ -10,7 +10,7 @@
 //!
 //! | Function | A write of 5 to k2 is called |
 //! |---|---|
-//! | `word` | `write k2=5` |
+//! | `message_name` | `write k2=5` |
 //! | `name_without_value` | `write k2` |
 //! | `name`, `short_name` | `write` |
 //! | `noun` | `request` |
@@ -18,7 +18,6 @@
 use super::values::ValueNames;
 use crate::lab::scenario::script::message_names::{label, plain_label, response_label};
 use crate::sim::client::DELETED;
-use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{MessageKind, MessageSummary, Op, Outcome};
 use crate::workloads::health_monitor::RESERVED_KEYS;
 
@@ -33,7 +32,7 @@ pub(crate) struct Label {
 
 /// Returns the name of a message: `RequestVote`, `vote granted`, `write k2=5`. `cause` is the
 /// message that it responds to, if any.
-pub fn word(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
+pub fn message_name(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
     names(summary, cause, &ValueNames::default()).full
 }
 
@@ -56,7 +55,7 @@ pub(crate) fn name(summary: &MessageSummary) -> &'static str {
 /// Returns what a sentence calls a message. Messages from and to a client are `request` and
 /// `response`.
 pub(crate) fn noun(summary: &MessageSummary) -> &'static str {
-    match (summary.asks(), summary.answers()) {
+    match (summary.requested_op(), summary.answers()) {
         (Some(_), _) => "request",
         (_, Some(_)) => "response",
         _ => name(summary),
@@ -77,12 +76,12 @@ pub(crate) fn name_without_value(
     summary: &MessageSummary,
     cause: Option<&MessageSummary>,
 ) -> String {
-    match (summary.asks(), summary.answers()) {
+    match (summary.requested_op(), summary.answers()) {
         (Some(Op::Write { key: key @ ..RESERVED_KEYS, value }), _) if value != DELETED => {
             format!("write k{key}")
         }
         (_, Some(outcome)) if value_read(outcome).is_some() => "read response".to_owned(),
-        _ => word(summary, cause),
+        _ => message_name(summary, cause),
     }
 }
 
@@ -91,7 +90,7 @@ pub(crate) fn short_name(summary: &MessageSummary, cause: Option<&MessageSummary
     both_names(summary, cause, &ValueNames::default()).short
 }
 
-/// Returns the `word` and the `short_name` of a message, with the values named as in its run.
+/// Returns the `message_name` and the `short_name` of a message, with the values named as in its run.
 pub(crate) fn both_names(
     summary: &MessageSummary,
     cause: Option<&MessageSummary>,
@@ -110,7 +109,7 @@ pub(crate) fn both_names(
 
 /// Returns both names of a message. Unlike `both_names`, it does not enforce `SHORT_MAX`.
 fn names(summary: &MessageSummary, cause: Option<&MessageSummary>, values: &ValueNames) -> Label {
-    if let Some(op) = summary.asks() {
+    if let Some(op) = summary.requested_op() {
         return request_names(op, values);
     }
     if let Some(outcome) = summary.answers() {
@@ -127,15 +126,15 @@ fn request_names(op: Op, values: &ValueNames) -> Label {
         // deadline.
         Op::Read { key } if key / RESERVED_KEYS == 1 => ("test read".to_owned(), "read"),
         Op::Write { key: RESERVED_KEYS.., .. } => ("test write".to_owned(), "write"),
-        Op::Read { .. } => (asked(op), "read"),
-        Op::Write { value: DELETED, .. } => (asked(op), "delete"),
+        Op::Read { .. } => (format_operation(op), "read"),
+        Op::Write { value: DELETED, .. } => (format_operation(op), "delete"),
         Op::Write { .. } => (format!("write {}", operation(op, values)), "write"),
     };
     Label { full, short: short.to_owned() }
 }
 
 /// Formats a client's operation: `read k1`, `delete k1`, or `k1=5` for a write.
-pub fn asked(op: Op) -> String {
+pub fn format_operation(op: Op) -> String {
     operation(op, &ValueNames::default())
 }
 
@@ -145,11 +144,6 @@ fn operation(op: Op, values: &ValueNames) -> String {
         Op::Read { .. } | Op::Write { value: DELETED, .. } => op.to_string(),
         Op::Write { key, value } => format!("k{key}={}", values.name(value)),
     }
-}
-
-/// Abbreviates a written value: `5` for the first client's fifth request, `5b` for the second's.
-pub fn value(value: u64) -> String {
-    format_value(value)
 }
 
 /// Returns the value that a response has read. Failures, partial responses and stale responses are

@@ -11,7 +11,7 @@
 //! 3. The trigger and the effects: "n2 receives Prepare from n1; it sends Promise to n1."
 //!
 //! In the trace, `who` is the node of a record. `EventKind::Noted` is an event that the protocol
-//! reports, and `EventKind::Life` is a crash, pause or restart.
+//! reports, and `EventKind::StateChanged` is a crash, pause or restart.
 
 use super::reactions::Arrival;
 use super::trace_record;
@@ -106,7 +106,7 @@ impl<'a> Step<'a> {
         let node = self.node;
         let Some(trigger) = self.describe_trigger() else {
             // The trigger is neither a timeout nor a message, so it needs no mention.
-            let is_process_change = matches!(record.what, EventKind::Life(_));
+            let is_process_change = matches!(record.what, EventKind::StateChanged(_));
             if is_process_change || actions.is_empty() {
                 return vec![describe_alone(self.session, record)];
             }
@@ -132,7 +132,7 @@ impl<'a> Step<'a> {
             }
             EventKind::Fired { timer } => format!("{node}'s {} expires", timer_title(timer)),
             EventKind::Delivered { from, detail: message } => {
-                let request = message.asks();
+                let request = message.requested_op();
                 if is_service_graph && request.is_some() {
                     format!("{node} receives a request from {from}")
                 } else if (session.facts().is_granted_vote)(message) {
@@ -255,7 +255,7 @@ impl<'a> Step<'a> {
                 let index = MessageFacts::of(message, None).commit_index?;
                 Some(format!("The message has commit index {index}"))
             }
-            ProtocolEvent::Suspects(peer) | ProtocolEvent::Buries(peer) => {
+            ProtocolEvent::Suspects(peer) | ProtocolEvent::DeclaredDead(peer) => {
                 let piggybacked = self.session.cargo(cause(self.trigger)?)?;
                 let is_about_health = matches!(piggybacked.first, Name::Health(..));
                 is_about_health.then(|| format!("The message carries news of {peer}"))
@@ -390,7 +390,7 @@ fn is_result(effect: &Record, reaction: Reaction) -> bool {
     let EventKind::Noted(event) = &effect.what else { return false };
     match event {
         // The node becomes leader or primary.
-        ProtocolEvent::Role { role, .. } => role.is_alone(),
+        ProtocolEvent::Role { role, .. } => role.is_leader_or_primary(),
         // The sentence for `Learns` already says that the value is chosen.
         ProtocolEvent::Decided { .. } => !matches!(reaction, Reaction::Learns { .. }),
         ProtocolEvent::Prepared { .. } | ProtocolEvent::Trusts(_) => true,
@@ -406,7 +406,7 @@ fn ever_shorter_lists(actions: &[String]) -> impl Iterator<Item = String> {
 /// Describes an event that is complete in itself, such as a fault or the end of a request.
 fn describe_alone(session: &Session, record: &Record) -> String {
     let special = match &record.what {
-        EventKind::Injected(id) | EventKind::Pulled { fault: id, .. } => {
+        EventKind::Injected(id) | EventKind::PrimitiveApplied { fault: id, .. } => {
             describe_fault(session, *id)
         }
         EventKind::Client(report) => describe_request_end(session, record.id, report),
@@ -424,7 +424,7 @@ fn describe_fault(session: &Session, id: FaultId) -> Option<String> {
 /// Says how a request ended, if `report` is the end of one. `id` is the report's record.
 fn describe_request_end(session: &Session, id: EventId, report: &ClientReport) -> Option<String> {
     Some(match report {
-        ClientReport::GaveUp { call, op } => {
+        ClientReport::Abandoned { call, op } => {
             format!("{} gives up on its request ({op})", call.client)
         }
         ClientReport::Returned { call, op, outcome: Outcome::Busy | Outcome::Refused } => {
@@ -448,7 +448,7 @@ fn violation_at(session: &Session, id: EventId) -> Option<&'static str> {
         .rev()
         .skip_while(|milestone| milestone.record > id)
         .take_while(|milestone| milestone.record == id)
-        .find_map(|milestone| match milestone.what {
+        .find_map(|milestone| match milestone.event {
             MilestoneEvent::Found(property, ..) => {
                 Some(display_names::for_property(property).violation)
             }
@@ -457,7 +457,7 @@ fn violation_at(session: &Session, id: EventId) -> Option<&'static str> {
 }
 
 fn terminology(session: &Session) -> &Terminology {
-    &session.scenario().protocol.entry().words
+    &session.scenario().protocol.entry().terminology
 }
 
 #[cfg(test)]

@@ -74,9 +74,9 @@ fn records(session: &Session, since: EventId) -> impl Iterator<Item = &Record> {
 fn importance(session: &Session, trigger: &Record) -> Option<Importance> {
     let is_at_node = trigger.who.is_some_and(Address::is_node);
     match trigger.what {
-        EventKind::Life(_) => Some(Importance::ProcessState),
-        EventKind::Withheld { .. } => Some(Importance::MessageLost),
-        EventKind::Pulled { .. } | EventKind::Healed(_) | EventKind::Switched { .. } => {
+        EventKind::StateChanged(_) => Some(Importance::ProcessState),
+        EventKind::Dropped { .. } => Some(Importance::MessageLost),
+        EventKind::PrimitiveApplied { .. } | EventKind::Healed(_) | EventKind::Switched { .. } => {
             Some(Importance::Fault)
         }
         EventKind::Delivered { .. } | EventKind::Fired { .. } if is_at_node => {
@@ -102,7 +102,7 @@ fn effect_importance(effect: &Record, trigger: &Record) -> Option<Importance> {
     let is_after_sync = matches!(trigger.what, EventKind::Synced { .. });
     match &effect.what {
         // The node becomes leader or primary.
-        EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
+        EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_leader_or_primary() => {
             Some(Importance::NewLeader)
         }
         EventKind::Noted(ProtocolEvent::Decided { .. } | ProtocolEvent::Suspects(_)) => {
@@ -123,13 +123,13 @@ fn effect_importance(effect: &Record, trigger: &Record) -> Option<Importance> {
 fn describe_step(session: &Session, step: &Record, since: EventId) -> Option<String> {
     let node = step.who.map_or_default(|node| node.to_string());
     match &step.what {
-        EventKind::Withheld { from, detail: message, why } => {
+        EventKind::Dropped { from, detail: message, why } => {
             let name = message_label::name(message);
             let reason = trace_record::withheld(*why);
             Some(format!("{node} does not get the \"{name}\" of {from}: {reason}."))
         }
         // `Up` also ends a pause. Only a restart has a `Booted` record.
-        EventKind::Life(ProcessState::Up)
+        EventKind::StateChanged(ProcessState::Up)
             if records(session, since).any(|record| record.what == EventKind::Booted) =>
         {
             Some(format!("{node} restarts, and remembers only what is on its disk."))
@@ -157,7 +157,7 @@ fn describe_request_end(record: &Record, values: &ValueNames) -> Option<String> 
     let EventKind::Client(report) = &record.what else { return None };
     let ending = match report {
         ClientReport::Returned { op, outcome, .. } => describe_outcome(*op, *outcome, values),
-        ClientReport::GaveUp { .. } => "gives up on its request".to_owned(),
+        ClientReport::Abandoned { .. } => "gives up on its request".to_owned(),
         _ => return None,
     };
     Some(format!("{client} {ending}"))

@@ -41,7 +41,7 @@ impl Session {
         let values = ValueNames::of_run(self);
         let is_cluster = !self.scenario().is_service_graph();
         if is_cluster && self.hides_value(client_value(message), &values) {
-            let short = if message.asks().is_some() { "write" } else { "response" };
+            let short = if message.requested_op().is_some() { "write" } else { "response" };
             return Some(Label {
                 full: message_label::name_without_value(message, cause),
                 short: short.to_owned(),
@@ -68,7 +68,7 @@ impl Session {
             return ArrowLabel::plain("other value".to_owned());
         }
         if let Some(Outcome::Redirect(_)) = response {
-            return ArrowLabel::plain(message_label::word(message, None));
+            return ArrowLabel::plain(message_label::message_name(message, None));
         }
 
         let contents = if is_hidden { None } else { self.name_contents(sent, message, values) };
@@ -147,7 +147,7 @@ impl Session {
         message: &MessageSummary,
         values: &ValueNames,
     ) -> Option<String> {
-        if matches!(message.asks(), Some(Op::Write { value: DELETED, .. })) {
+        if matches!(message.requested_op(), Some(Op::Write { value: DELETED, .. })) {
             return None;
         }
         let subject = match client_value(message) {
@@ -182,7 +182,7 @@ fn with_key_or_commit_index(
     cause: Option<&MessageSummary>,
 ) -> ArrowLabel {
     // Leave out the first key, k1, and the keys that health monitors use for test requests.
-    if let Some(key @ 2..RESERVED_KEYS) = message.asks().map(Op::key) {
+    if let Some(key @ 2..RESERVED_KEYS) = message.requested_op().map(Op::key) {
         return ArrowLabel::plain(format!("{}, k{key}", label.text));
     }
     // Leave out the commit index until something has been committed.
@@ -197,12 +197,12 @@ fn with_key_or_commit_index(
 
 /// Labels a message of a service graph, whose keys and values are mere numbers.
 fn service_graph_label(message: &MessageSummary) -> String {
-    if message.asks().is_some() {
+    if message.requested_op().is_some() {
         "request".to_owned()
     } else if client_value(message).is_some() {
         "ok".to_owned()
     } else {
-        message_label::word(message, None)
+        message_label::message_name(message, None)
     }
 }
 
@@ -217,7 +217,7 @@ fn client_value(message: &MessageSummary) -> Option<u64> {
 }
 
 fn written_value(message: &MessageSummary) -> Option<u64> {
-    match message.asks()? {
+    match message.requested_op()? {
         Op::Write { value, .. } => Some(value),
         Op::Read { .. } => None,
     }

@@ -84,7 +84,7 @@ pub(crate) fn describe_instance_event(instance: &str, event: InstanceEvent) -> S
 /// Returns whether `terms` is the terminology of the service graph protocol. Views that have no
 /// access to the scenario use this to detect a service graph.
 pub(crate) fn is_service_graph(terms: &crate::sim::Terminology) -> bool {
-    *terms == crate::protocols::mesh::ENTRY.words
+    *terms == crate::protocols::mesh::ENTRY.terminology
 }
 
 #[cfg(test)]

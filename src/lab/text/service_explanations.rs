@@ -33,7 +33,7 @@ pub(crate) struct Edge<'a> {
 impl<'a> Edge<'a> {
     pub fn new(graph: &'a ServiceGraph, caller: Address, callee: Address) -> Option<Edge<'a>> {
         let (caller, dependency_index) = graph.caller_and_dependency(caller, callee)?;
-        let callee = &graph.parts[caller.needs[dependency_index]];
+        let callee = &graph.services[caller.dependencies[dependency_index]];
         Some(Edge { graph, caller, callee, dependency_index })
     }
 
@@ -43,8 +43,8 @@ impl<'a> Edge<'a> {
         let policy = self.caller.need(self.dependency_index);
         let caller = &self.caller.name;
         let callee = &self.callee.name;
-        let is_breaker_shared = self.callee.spec.copies > 1
-            && policy.breaker.is_some_and(|breaker| breaker.scope == Scope::Whole);
+        let is_breaker_shared = self.callee.spec.replicas > 1
+            && policy.circuit_breaker.is_some_and(|breaker| breaker.scope == Scope::Whole);
         match why {
             CallFailure::BreakerOpen if is_breaker_shared => {
                 format!("the circuit breaker is open, and all instances of {callee} share it")
@@ -69,11 +69,11 @@ impl<'a> Edge<'a> {
     fn connection_limit(self) -> String {
         let callee = &self.callee.name;
         let mut pools = Vec::new();
-        for service in &self.graph.parts {
+        for service in &self.graph.services {
             if !service.is_outside()
-                && let Some(policy) = service.spec.needs.get(callee)
+                && let Some(policy) = service.spec.depends_on.get(callee)
             {
-                let instances = service.spec.copies;
+                let instances = service.spec.replicas;
                 let size = english::thousands(policy.pool);
                 pools.push(format!("{instances} × {size} for {}", service.name));
             }
@@ -105,7 +105,7 @@ impl<'a> Edge<'a> {
                 calls_again = true;
                 break;
             }
-            let (name, _) = &self.caller.spec.needs.0[index];
+            let (name, _) = &self.caller.spec.depends_on.0[index];
             called_meanwhile.push(name.as_str());
         }
 
@@ -149,7 +149,7 @@ impl<'a> Edge<'a> {
         }
 
         let policy = self.caller.need(self.dependency_index);
-        let has_retries = policy.tries > 1;
+        let has_retries = policy.attempts > 1;
         // If the deadline is no longer than one attempt's timeout, the retries can never happen.
         if has_retries && self.time_allowed(DEADLINE_HOPS_MAX)? <= policy.timeout {
             return Some(NO_TIME_TO_RETRY.to_owned());
@@ -195,9 +195,9 @@ impl<'a> Edge<'a> {
         // Look at every edge into the caller. A request on such an edge has until its deadline or
         // its timeout, whichever is shorter. If any edge has no deadline, `?` returns `None`.
         let mut longest = None;
-        for upstream in &self.graph.parts {
-            for (dependency_index, &dependency) in upstream.needs.iter().enumerate() {
-                if self.graph.parts[dependency].name != self.caller.name {
+        for upstream in &self.graph.services {
+            for (dependency_index, &dependency) in upstream.dependencies.iter().enumerate() {
+                if self.graph.services[dependency].name != self.caller.name {
                     continue;
                 }
                 let incoming =
@@ -217,7 +217,7 @@ impl<'a> Edge<'a> {
         let policy = self.caller.need(self.dependency_index);
         let callee = &self.callee.name;
         // `times` is the mean number of calls per request. Take its whole part.
-        let (calls, _) = policy.times.split();
+        let (calls, _) = policy.per_request.split();
         if calls > 1 && policy.parallel {
             Some(format!("Each request makes {calls} calls to {callee} and waits for the slowest"))
         } else if calls > 1 {
@@ -233,8 +233,10 @@ impl<'a> Edge<'a> {
     /// call back needs one of the caller's workers, but all of them are blocked.
     pub fn explain_deadlock(self) -> Option<String> {
         let caller = &self.caller.name;
-        let calls_back =
-            self.graph.reaches(Address::Node(self.callee.first), Address::Node(self.caller.first));
+        let calls_back = self.graph.reaches(
+            Address::Node(self.callee.first_instance),
+            Address::Node(self.caller.first_instance),
+        );
         calls_back.then(|| {
             format!("Calls that come back to {caller} need a worker too, which risks a deadlock")
         })
@@ -248,7 +250,7 @@ pub(crate) fn why_probe_fails(
     probed: &ResolvedService,
     why: ProbeFailure,
 ) -> String {
-    let name = |address| graph.of(address).map_or("", |service| &service.name);
+    let name = |address| graph.service_of(address).map_or("", |service| &service.name);
     match why {
         ProbeFailure::NoWorker => {
             "waits for a worker behind the requests, and times out".to_owned()
@@ -257,7 +259,7 @@ pub(crate) fn why_probe_fails(
         ProbeFailure::Starting => "fails before the process has finished starting".to_owned(),
         ProbeFailure::Hung => "gets no response from the hung process".to_owned(),
         ProbeFailure::Call(service, failure)
-            if name(service) == probed.name && probed.spec.check.sends_request() =>
+            if name(service) == probed.name && probed.spec.effective_check().sends_request =>
         {
             let outcome = if failure == CallFailure::Timeout { "times out" } else { "fails" };
             format!("sends a real request, which {outcome}")

@@ -8,7 +8,7 @@
 
 use itertools::Itertools;
 
-use super::durations::span;
+use super::durations::format_duration;
 use super::fault_descriptions::{asked_for, contained, remark};
 use super::{
     client_reports, decisions, fault_primitives, message_label, service_events, values::ValueNames,
@@ -68,21 +68,21 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
         EventKind::Delivered { from, detail: summary } => {
             format!("{node} ← {from} {}", message(summary))
         }
-        EventKind::Withheld { from, detail: summary, .. } if is_past => {
+        EventKind::Dropped { from, detail: summary, .. } if is_past => {
             format!("{} {from}→{node} was lost", message_label::noun(summary))
         }
-        EventKind::Withheld { from, detail: summary, why } => {
+        EventKind::Dropped { from, detail: summary, why } => {
             let name = message_label::name_without_value(summary, None);
             format!("message {from}→{node} {name} dropped: {}", withheld(*why))
         }
         EventKind::Fired { timer } => {
             format!("{node}'s {} {}", timer_title(timer), tense.pick("expires", "expired"))
         }
-        EventKind::Saved { ticket } => {
-            format!("{} #{ticket} to its disk", tense.clause(&node, "writes", "wrote"))
+        EventKind::Saved { write_id } => {
+            format!("{} #{write_id} to its disk", tense.clause(&node, "writes", "wrote"))
         }
-        EventKind::Synced { ticket } => {
-            format!("{node}'s disk {} writes up to #{ticket}", tense.pick("has synced", "synced"))
+        EventKind::Synced { write_id } => {
+            format!("{node}'s disk {} writes up to #{write_id}", tense.pick("has synced", "synced"))
         }
         // Do not say how many writes were lost. For a wiped disk, the count would miss the writes
         // from before the node last started.
@@ -94,8 +94,8 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
             };
             format!("no node {} the last acknowledged value of {keys}", tense.pick("has", "had"))
         }
-        EventKind::Corrupted { spot: site } => {
-            format!("a bit {} {} {node}", tense.pick("flips", "flipped"), site.words())
+        EventKind::Corrupted { site } => {
+            format!("a bit {} {} {node}", tense.pick("flips", "flipped"), site.phrase())
         }
         EventKind::Call(CallEvent::Decision(decision)) => match record.who {
             Some(node) => decisions::sentence(node, decision.kind, terms, &ValueNames::default()),
@@ -105,12 +105,12 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
         EventKind::Noted(event) => protocol_event(&node, event, terms, tense),
         EventKind::Client(report) if is_past => client_reports::describe_in_prose(report),
         EventKind::Client(report) => client_event(&node, report, terms),
-        EventKind::Life(ProcessState::Up) => format!("{node} {is} running again"),
-        EventKind::Life(ProcessState::Paused) => tense.clause(&node, "is paused", "paused"),
-        EventKind::Life(ProcessState::Down) => tense.clause(&node, "crashes", "crashed"),
+        EventKind::StateChanged(ProcessState::Up) => format!("{node} {is} running again"),
+        EventKind::StateChanged(ProcessState::Paused) => tense.clause(&node, "is paused", "paused"),
+        EventKind::StateChanged(ProcessState::Down) => tense.clause(&node, "crashes", "crashed"),
         EventKind::Injected(fault) => format!("{fault} {is} injected"),
-        EventKind::Pulled { fault, .. } if is_past => format!("{fault} took effect"),
-        EventKind::Pulled { fault, lever: primitive } => {
+        EventKind::PrimitiveApplied { fault, .. } if is_past => format!("{fault} took effect"),
+        EventKind::PrimitiveApplied { fault, primitive } => {
             format!("{fault} {}", fault_primitives::effect(primitive))
         }
         EventKind::Healed(fault) => format!("{fault} {is} healed"),
@@ -130,7 +130,7 @@ pub(crate) fn describe_toggle(switch: &str, on: bool, tense: Tense) -> String {
 
 /// Describes the report of a client or a monitor in the present tense.
 fn client_event(reporter: &str, report: &ClientReport, terms: &Terminology) -> String {
-    if let ClientReport::GaveUp { call, op } = report {
+    if let ClientReport::Abandoned { call, op } = report {
         return format!("{} {op}: {}", call.client, gave_up_label(terms));
     }
 
@@ -163,7 +163,7 @@ fn protocol_event(node: &str, event: &ProtocolEvent, terms: &Terminology, tense:
         ProtocolEvent::Trusts(peer) => {
             format!("{node} {} suspecting {peer}", tense.pick("stops", "stopped"))
         }
-        ProtocolEvent::Buries(peer) => {
+        ProtocolEvent::DeclaredDead(peer) => {
             format!("{node} {} {peer} dead", tense.pick("declares", "declared"))
         }
         ProtocolEvent::TransactionBegan { transaction, participants } => {
@@ -191,14 +191,14 @@ fn protocol_event(node: &str, event: &ProtocolEvent, terms: &Terminology, tense:
         ProtocolEvent::Overloaded { waiting } => {
             format!("{node}'s queue {is} full: {waiting} waiting")
         }
-        ProtocolEvent::Taken { connections, waiting } => {
+        ProtocolEvent::PoolExhausted { connections, waiting } => {
             format!(
                 "{node}'s connection pool {is} exhausted: {connections} in use, {waiting} waiting"
             )
         }
         ProtocolEvent::Impaired { by } => format!("{node}: {}", note_text(by)),
-        ProtocolEvent::Mended { .. } => tense.clause(node, "recovers", "recovered"),
-        ProtocolEvent::Relieved => format!("{node} {is} no longer overloaded"),
+        ProtocolEvent::Recovered { .. } => tense.clause(node, "recovers", "recovered"),
+        ProtocolEvent::OverloadCleared => format!("{node} {is} no longer overloaded"),
         ProtocolEvent::Instance(event) => service_events::describe_instance_event(node, *event),
         ProtocolEvent::Repairs => {
             tense.clause(node, "repairs all faults", "rolled back all changes")
@@ -209,7 +209,7 @@ fn protocol_event(node: &str, event: &ProtocolEvent, terms: &Terminology, tense:
         | ProtocolEvent::Restored(_)
         | ProtocolEvent::Prepared { .. }
         | ProtocolEvent::Decided { .. }
-        | ProtocolEvent::Holds(_)
+        | ProtocolEvent::ValueStored(_)
         | ProtocolEvent::Superseded(_)
         | ProtocolEvent::Found(_)
         | ProtocolEvent::Stored { .. } => format!("{node} {}", data_change(event, terms, tense)),
@@ -239,8 +239,8 @@ fn data_change(event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> Stri
             format!("learned that entry {slot} is committed")
         }
         // `settles` is the protocol's phrase for a decided entry, with `#` for its index.
-        ProtocolEvent::Decided { slot, .. } => terms.settles.replace('#', &slot.to_string()),
-        ProtocolEvent::Holds(StoredVersion { key, value, .. }) => {
+        ProtocolEvent::Decided { slot, .. } => terms.decided_phrase.replace('#', &slot.to_string()),
+        ProtocolEvent::ValueStored(StoredVersion { key, value, .. }) => {
             format!("{} k{key} = {}", tense.pick("now holds", "stored"), format_value(*value))
         }
         ProtocolEvent::Superseded(StoredVersion { key, .. }) => {
@@ -299,7 +299,7 @@ pub(crate) fn describe_delivery(
     record: &Record,
 ) -> String {
     let node = record.who.map_or_else(|| "a node".to_owned(), |node| node.to_string());
-    format!("{node} received \"{}\" from {from}", message_label::word(summary, None))
+    format!("{node} received \"{}\" from {from}", message_label::message_name(summary, None))
 }
 
 /// Describes a message by its name and first few fields. For a vote, shows the name and whether the
@@ -311,18 +311,18 @@ pub fn message(summary: &MessageSummary) -> String {
         [node, 1, ..] if *summary.kind == JUDGEMENT => return format!("n{node} is unhealthy"),
         [node, ..] if *summary.kind == JUDGEMENT => return format!("n{node} is healthy again"),
         [node, micros, ..] if *summary.kind == REPORT => {
-            return format!("a request to n{node} took {}", span(Span(micros)));
+            return format!("a request to n{node} took {}", format_duration(Span(micros)));
         }
         _ => {}
     }
-    if let Some(op) = summary.asks() {
+    if let Some(op) = summary.requested_op() {
         return format!("request: {op}");
     }
     if let Some(outcome) = summary.answers() {
         return format!("response: {outcome}");
     }
 
-    let name = message_label::word(summary, None);
+    let name = message_label::message_name(summary, None);
     if MessageFacts::of(summary, None).is_label_complete {
         return name;
     }
@@ -399,14 +399,14 @@ mod tests {
             (EventKind::Noted(ProtocolEvent::Suspects(n1)), "n3 suspects n1"),
             (EventKind::Sent { to: n1, detail: vote }, "n3 → n1 vote granted"),
             (
-                EventKind::Withheld { from: n1, detail: vote, why },
+                EventKind::Dropped { from: n1, detail: vote, why },
                 "message n1→n3 vote granted dropped: fault F2",
             ),
             (
                 EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch: 2 }),
                 "n3 is leader in term 2",
             ),
-            (EventKind::Life(ProcessState::Down), "n3 crashes"),
+            (EventKind::StateChanged(ProcessState::Down), "n3 crashes"),
         ];
         for (what, text) in cases {
             assert_eq!(describe(&record(3, what), &RAFT), text);

@@ -206,8 +206,8 @@ impl<'a> Excerpt<'a> {
     /// fault on its way to or from `node`.
     fn is_loss_of(&self, record: &Record, node: Address) -> bool {
         match record.what {
-            EventKind::Withheld { why: DropReason::Down, .. } => record.who == Some(node),
-            EventKind::Withheld { why: DropReason::Fault(_) | DropReason::LinkDown, .. } => {
+            EventKind::Dropped { why: DropReason::Down, .. } => record.who == Some(node),
+            EventKind::Dropped { why: DropReason::Fault(_) | DropReason::LinkDown, .. } => {
                 self.involves(record.id, &[node])
             }
             _ => false,
@@ -319,7 +319,7 @@ fn is_arrival(record: &Record) -> bool {
 /// Returns a message's sender, if `record` is its arrival.
 fn sender(record: &Record) -> Option<Address> {
     match record.what {
-        EventKind::Delivered { from, .. } | EventKind::Withheld { from, .. } => Some(from),
+        EventKind::Delivered { from, .. } | EventKind::Dropped { from, .. } => Some(from),
         _ => None,
     }
 }

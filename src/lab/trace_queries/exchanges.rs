@@ -105,7 +105,7 @@ pub(crate) fn read(session: &Session) -> Vec<DiagramEntry> {
     let oldest = entries.iter().map(DiagramEntry::first).min().unwrap_or(first);
     for id in (oldest.0..first.0).rev().take(RECORDS_MAX) {
         if let Some(record) = session.record(EventId(id))
-            && matches!(record.what, EventKind::Life(_))
+            && matches!(record.what, EventKind::StateChanged(_))
             && let Some(entry) = exchange(session, record, &values)
         {
             entries.insert(0, entry);
@@ -173,11 +173,13 @@ pub(crate) fn exchange(
     values: &ValueNames,
 ) -> Option<DiagramEntry> {
     let (what, text) = match &record.what {
-        EventKind::Life(state @ ProcessState::Down) => (EntryKind::ProcessState(*state), "crashed"),
-        EventKind::Life(state @ ProcessState::Paused) => {
+        EventKind::StateChanged(state @ ProcessState::Down) => {
+            (EntryKind::ProcessState(*state), "crashed")
+        }
+        EventKind::StateChanged(state @ ProcessState::Paused) => {
             (EntryKind::ProcessState(*state), "paused")
         }
-        EventKind::Life(state @ ProcessState::Up) => {
+        EventKind::StateChanged(state @ ProcessState::Up) => {
             (EntryKind::ProcessState(*state), "runs again")
         }
         EventKind::Fired { timer } => {
@@ -188,8 +190,8 @@ pub(crate) fn exchange(
             (EntryKind::Timeout, timer_title(timer))
         }
         // `is_alone` means a role that only one node should have: leader or primary.
-        EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
-            (EntryKind::Elected, session.scenario().protocol.entry().words.role(*role))
+        EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_leader_or_primary() => {
+            (EntryKind::Elected, session.scenario().protocol.entry().terminology.role(*role))
         }
         _ => return message(session, record, values),
     };
@@ -204,7 +206,7 @@ fn may_have_effect(session: &Session, record: &Record) -> bool {
 
 /// Returns the entry for a message, if `record` is its delivery or loss.
 fn message(session: &Session, record: &Record, values: &ValueNames) -> Option<DiagramEntry> {
-    let (EventKind::Delivered { from, detail } | EventKind::Withheld { from, detail, .. }) =
+    let (EventKind::Delivered { from, detail } | EventKind::Dropped { from, detail, .. }) =
         &record.what
     else {
         return None;
@@ -237,7 +239,7 @@ fn conclusion(session: &Session, record: &Record) -> Option<DiagramEntry> {
     let text = match event {
         ProtocolEvent::Suspects(node) if is_leaderless => format!("suspects {node}"),
         ProtocolEvent::Trusts(node) if is_leaderless => format!("trusts {node} again"),
-        ProtocolEvent::Buries(node) => format!("declares {node} dead"),
+        ProtocolEvent::DeclaredDead(node) => format!("declares {node} dead"),
         ProtocolEvent::TransactionEnded { commit: true, .. } => "commits".to_owned(),
         ProtocolEvent::TransactionEnded { commit: false, .. } => "aborts".to_owned(),
         _ => return None,
@@ -255,7 +257,7 @@ pub(crate) fn forgers(
     // the others as a `Pulled` record, which says what the fault did.
     let causes = session.record(sent).into_iter().flat_map(|send| send.because.iter().skip(1));
     causes.filter_map(move |cause| match &session.record(cause.id())?.what {
-        EventKind::Pulled { fault, lever: primitive } if alters_message(primitive, to) => {
+        EventKind::PrimitiveApplied { fault, primitive } if alters_message(primitive, to) => {
             Some(*fault)
         }
         _ => None,
@@ -278,7 +280,7 @@ fn alters_message(primitive: &FaultPrimitive, receiver: Address) -> bool {
 pub(crate) fn end(session: &Session, record: &Record) -> Option<End> {
     match record.what {
         EventKind::Delivered { .. } => Some(End::Delivered),
-        EventKind::Withheld { why, .. } => {
+        EventKind::Dropped { why, .. } => {
             // The first cause is the send, and the second is the fault, if any.
             let fault = record.because.get(1).and_then(|cause| session.record(cause.id()));
             Some(End::Lost(drop_location(why, fault)))

@@ -106,13 +106,13 @@ impl OpenCalls {
             return;
         };
         let timeout = call_timeout(calling_service, dependency);
-        let service = calling_service.needs[dependency];
+        let service = calling_service.dependencies[dependency];
 
         self.open.insert(key, Call { caller, callee, sent, timeout });
         self.by_age.insert(CallByAge { caller, callee, sent, id });
         *self.outbound.entry((caller, service)).or_default() += 1;
         *self.inbound.entry(callee).or_default() += 1;
-        if self.graph.parts[service].spec.balancer == Balancer::LeastRequest {
+        if self.graph.services[service].spec.balancer == Balancer::LeastRequest {
             self.count_share(service, callee);
         }
     }
@@ -126,7 +126,7 @@ impl OpenCalls {
             return;
         }
 
-        for instance in self.graph.parts[service].copies() {
+        for instance in self.graph.services[service].instances() {
             let calls = window.by_instance.get(&instance).copied().unwrap_or(0);
             self.shares.insert(instance, calls * 100 / SHARE_WINDOW);
         }
@@ -178,7 +178,7 @@ impl OpenCalls {
         // Correct `call.timeout` if the call was made for a health probe, which has a shorter
         // timeout. Such a call is recognized by having waited exactly as long as a probe's timeout.
         let elapsed = now.since(call.sent);
-        if self.graph.of(caller).is_some_and(|service| is_probe_timeout(service, elapsed)) {
+        if self.graph.service_of(caller).is_some_and(|service| is_probe_timeout(service, elapsed)) {
             call.timeout = call.timeout.min(elapsed);
         }
         if self.timed_out.len() < TIMED_OUT_MAX {
@@ -252,7 +252,8 @@ impl OpenCalls {
     /// Returns the size of an instance's worker pool if all its workers, or all but one, are
     /// blocked on outgoing calls. Returns `None` for a message queue.
     pub fn blocked_workers(&self, node: Address) -> Option<u32> {
-        let service = self.graph.of(node).filter(|service| service.spec.message_queue.is_none())?;
+        let service =
+            self.graph.service_of(node).filter(|service| service.spec.message_queue.is_none())?;
         let workers = service.spec.workers;
         if self.count_all(node) + 1 < workers {
             return None;
@@ -261,7 +262,7 @@ impl OpenCalls {
         // With parallel calls, one worker can have many calls open, so open calls do not prove that
         // all workers are blocked. Such a service must also have enough inbound requests to occupy
         // them.
-        let is_parallel = service.spec.needs.iter().any(|(_, dependency)| dependency.parallel);
+        let is_parallel = service.spec.depends_on.iter().any(|(_, dependency)| dependency.parallel);
         let has_enough_requests = self.inbound.get(&node).is_some_and(|open| open + 1 >= workers);
         (!is_parallel || has_enough_requests).then_some(workers)
     }
@@ -269,7 +270,8 @@ impl OpenCalls {
     /// Returns a lower bound on the number of requests that are queued at an instance, waiting for
     /// a free worker.
     fn queued(&self, node: Address) -> u32 {
-        let (Some(service), Some(open)) = (self.graph.of(node), self.inbound.get(&node)) else {
+        let (Some(service), Some(open)) = (self.graph.service_of(node), self.inbound.get(&node))
+        else {
             return 0;
         };
         open.saturating_sub(service.spec.workers).min(service.spec.queue)
@@ -278,7 +280,7 @@ impl OpenCalls {
     /// Returns whether an instance is overloaded by its own processing: it has more queued requests
     /// than workers, and is not waiting on any dependency.
     pub fn queues_for_own_work(&self, node: Address) -> bool {
-        let workers = self.graph.of(node).map_or(0, |service| service.spec.workers);
+        let workers = self.graph.service_of(node).map_or(0, |service| service.spec.workers);
         self.queued(node) > workers.max(SHORT_QUEUE_MAX) && self.count_all(node) == 0
     }
 
@@ -286,7 +288,7 @@ impl OpenCalls {
     /// least 1.5 times what an even split would give. A least-request load balancer can cause such
     /// a skew.
     pub fn excess_share(&self, node: Address) -> Option<u64> {
-        let instances = u64::from(self.graph.of(node)?.spec.copies);
+        let instances = u64::from(self.graph.service_of(node)?.spec.replicas);
         let percent = *self.shares.get(&node)?;
         // An even share is `100 / instances` percent, so the product compares the share with that.
         (percent * instances >= EXCESS_SHARE_PERCENT).then_some(percent)
@@ -305,6 +307,6 @@ fn call_timeout(service: &ResolvedService, dependency: usize) -> Span {
 
 /// Returns whether `elapsed` is exactly the timeout of a service's health check or liveness probe.
 fn is_probe_timeout(service: &ResolvedService, elapsed: Span) -> bool {
-    service.spec.check.timeout == elapsed
+    service.spec.effective_check().timeout == elapsed
         || service.spec.liveness.iter().any(|probe| probe.timeout == elapsed)
 }

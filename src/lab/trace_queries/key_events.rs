@@ -32,7 +32,7 @@ pub(crate) fn newest_since(session: &Session, first: EventId) -> Option<&Record>
 /// Returns whether a milestone matters. Of the oracles' findings, only a failure that clients see
 /// does. An internal error is found at the same record as the event that caused it.
 fn is_key_milestone(milestone: &Milestone) -> bool {
-    match milestone.what {
+    match milestone.event {
         MilestoneEvent::Found(_, severity, _) => severity == Severity::Failure,
         MilestoneEvent::Gray { .. } => false,
         _ => true,
@@ -58,7 +58,7 @@ fn is_key_event(session: &Session, record: &Record) -> bool {
         },
         EventKind::Fired { timer } => facts.timer(timer).is_some_and(is_key_timer),
         EventKind::Delivered { detail, .. } => (facts.is_granted_vote)(detail),
-        EventKind::Client(ClientReport::GaveUp { .. }) | EventKind::Life(_) => true,
+        EventKind::Client(ClientReport::Abandoned { .. }) | EventKind::StateChanged(_) => true,
         // A service instance's decision about a call counts, unless it is a routine one.
         EventKind::Call(_) => record
             .decision()

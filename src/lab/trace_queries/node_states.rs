@@ -134,11 +134,11 @@ impl StateHistory {
     pub(crate) fn observe(&mut self, record: &Record) {
         let Some(node) = record.who else { return };
         match &record.what {
-            EventKind::Life(process_state) => {
+            EventKind::StateChanged(process_state) => {
                 self.set_process_state(node, record.id, *process_state);
             }
             // `is_alone` means a role that only one node should have: leader or primary.
-            EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
+            EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_leader_or_primary() => {
                 self.start_leading(node, record.id);
             }
             EventKind::Noted(ProtocolEvent::Role { .. }) => self.stop_leading(node, record.id),
@@ -241,7 +241,7 @@ impl StateHistory {
                 }
             }
             // Forget a crashed node's votes, because it reports them again when it restarts.
-            EventKind::Life(ProcessState::Down) => {
+            EventKind::StateChanged(ProcessState::Down) => {
                 let forgotten = self.doubts.remove(&node);
                 if forgotten.is_some() {
                     self.set_doubt(node, id, None);
@@ -261,7 +261,8 @@ impl StateHistory {
     /// Lists the nodes in doubt that have waited unusually long by the time of `record`. If
     /// `record` is a lost message, a crash, a pause or a restart, lists all nodes in doubt.
     fn stuck_nodes(&self, record: &Record) -> Vec<Address> {
-        let is_disruption = matches!(record.what, EventKind::Life(_) | EventKind::Withheld { .. });
+        let is_disruption =
+            matches!(record.what, EventKind::StateChanged(_) | EventKind::Dropped { .. });
         let stuck = self.doubts.iter().filter(|(_, doubts)| {
             let is_overdue = record.at.since(doubts.last_vote) > DOUBT_USUAL;
             !doubts.transactions.is_empty() && (is_disruption || is_overdue)
@@ -311,9 +312,9 @@ fn changes_in_milestones(session: &Session, first: EventId) -> Vec<EarlierChange
     let milestones = session.milestones().rev().skip_while(|milestone| milestone.record >= first);
     let mut changes = Vec::new();
     for milestone in milestones.take(MILESTONES_MAX) {
-        let (node, kind) = match milestone.what {
-            MilestoneEvent::Leads { who: leader, .. } => (leader, ChangeKind::Elected),
-            MilestoneEvent::Life(node, state) => (node, ChangeKind::Process(state)),
+        let (node, kind) = match milestone.event {
+            MilestoneEvent::Elected { leader, .. } => (leader, ChangeKind::Elected),
+            MilestoneEvent::StateChanged(node, state) => (node, ChangeKind::Process(state)),
             _ => continue,
         };
         changes.push(EarlierChange { record: milestone.record, node, kind });

@@ -5,8 +5,6 @@
 
 use std::ops::RangeInclusive;
 
-#[doc(hidden)]
-pub use crate::compat::types::lab_query_message_paths::*;
 use crate::lab::session::Session;
 use crate::lab::text::message_label;
 use crate::sim::{
@@ -106,9 +104,9 @@ impl MessagePath {
     }
 
     /// Returns a short label for the message.
-    pub fn word(&self, session: &Session) -> String {
+    pub fn label(&self, session: &Session) -> String {
         let name = session.message_name(self.sent).map(|label| label.full);
-        name.unwrap_or_else(|| message_label::word(&self.detail, None))
+        name.unwrap_or_else(|| message_label::message_name(&self.detail, None))
     }
 
     /// Returns the id of the delivery or drop record, if there is one.
@@ -141,7 +139,7 @@ impl MessagePath {
             return;
         }
         self.end = match record.what {
-            EventKind::Withheld { why, .. } => {
+            EventKind::Dropped { why, .. } => {
                 // The first cause is the send, and the second is the fault, if any.
                 let fault = record.because.get(1).and_then(|cause| lookup(cause.id()));
                 End::Lost {
@@ -203,7 +201,7 @@ pub fn due(paths: &mut Vec<MessagePath>, flights: &[Flight]) {
             Ok(index) if paths[index].ended().is_none() => paths[index].end = end,
             Ok(_) => {}
             Err(index) => {
-                let &Flight { from, to, detail, sent, sent_at, .. } = flight;
+                let &Flight { from, to, summary: detail, sent, sent_at, .. } = flight;
                 paths.insert(index, MessagePath { from, to, detail, sent, sent_at, end });
             }
         }
@@ -255,7 +253,7 @@ pub fn read<'a>(
 /// Returns the id of the send record that a delivery or drop record belongs to.
 fn send_record_id(record: &Record) -> Option<EventId> {
     match record.what {
-        EventKind::Delivered { .. } | EventKind::Withheld { .. } => {
+        EventKind::Delivered { .. } | EventKind::Dropped { .. } => {
             Some(record.because.first()?.id())
         }
         _ => None,
@@ -281,10 +279,10 @@ pub(super) fn drop_location(why: DropReason, fault: Option<&Record>) -> DropPoin
         | DropReason::Checksum => DropPoint::Receiver,
         // A `Pulled` record says which primitive the fault applied, and so where it drops messages.
         DropReason::Fault(_) => match fault.map(|record| &record.what) {
-            Some(EventKind::Pulled { lever: primitive, .. }) => match **primitive {
-                FaultPrimitive::Omit { way: Direction::Send, .. } => DropPoint::Sender,
+            Some(EventKind::PrimitiveApplied { primitive, .. }) => match **primitive {
+                FaultPrimitive::Omit { direction: Direction::Send, .. } => DropPoint::Sender,
                 FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => DropPoint::Sender,
-                FaultPrimitive::Omit { way: Direction::Receive, .. }
+                FaultPrimitive::Omit { direction: Direction::Receive, .. }
                 | FaultPrimitive::Gray { .. } => DropPoint::Receiver,
                 _ => DropPoint::Link,
             },
@@ -308,7 +306,8 @@ mod tests {
     }
 
     fn labels(session: &Session, paths: &[MessagePath]) -> Vec<String> {
-        let tell = |path: &MessagePath| format!("{}→{} {}", path.from, path.to, path.word(session));
+        let tell =
+            |path: &MessagePath| format!("{}→{} {}", path.from, path.to, path.label(session));
         paths.iter().map(tell).collect()
     }
 
@@ -330,12 +329,12 @@ mod tests {
     fn in_flight_messages_are_the_same_after_seeking_back() {
         let mut session = steady();
         session.seek(Seek::Time(Instant(640_000)));
-        let scene = session.scene();
+        let scene = session.snapshot();
         let before = travelling(&session, &scene, scene.now);
         assert!(before.iter().any(|journey| journey.gone(scene.now, 100).is_some()));
         session.seek(Seek::End);
         session.seek(Seek::Time(Instant(640_000)));
-        assert_eq!(travelling(&session, &session.scene(), scene.now), before);
+        assert_eq!(travelling(&session, &session.snapshot(), scene.now), before);
     }
 
     #[test]

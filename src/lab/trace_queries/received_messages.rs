@@ -5,8 +5,6 @@
 
 use std::collections::BTreeMap;
 
-#[doc(hidden)]
-pub use crate::compat::types::lab_query_received_messages::*;
 use crate::lab::session::Session;
 use crate::lab::text::message_label;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Instant};
@@ -18,17 +16,17 @@ const RECORDS_MAX: usize = 50_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LatestMessage {
     /// The receiving node.
-    pub by: Address,
+    pub receiver: Address,
     /// Short label of the message.
-    pub says: String,
+    pub label: String,
     /// Delivery time.
     pub at: Instant,
 }
 
 /// For each node outside the group `members`, returns the latest message from that node that was
 /// delivered to a node in the group.
-pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, LatestMessage> {
-    let nodes = session.scene().nodes;
+pub fn latest_messages(session: &Session, members: &[Address]) -> BTreeMap<Address, LatestMessage> {
+    let nodes = session.snapshot().nodes;
     let outsiders = nodes.iter().filter(|node| !members.contains(&node.address)).count();
 
     let mut latest: BTreeMap<Address, LatestMessage> = BTreeMap::new();
@@ -40,8 +38,8 @@ pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, L
         let Some(receiver) = record.who else { continue };
         if members.contains(&receiver) && from.is_node() && !members.contains(from) {
             latest.entry(*from).or_insert_with(|| LatestMessage {
-                by: receiver,
-                says: message_label::name_without_value(detail, None),
+                receiver,
+                label: message_label::name_without_value(detail, None),
                 at: record.at,
             });
         }
@@ -49,7 +47,7 @@ pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, L
     latest
 }
 
-/// Returns the earliest time that [`last_words`] can see, since it scans only the most recent trace
+/// Returns the earliest time that [`latest_messages`] can see, since it scans only the most recent trace
 /// records. Returns `None` if those records cover the whole run.
 pub(crate) fn earliest_scanned(session: &Session) -> Option<Instant> {
     let limit = EventId(session.next_record().0.saturating_sub(RECORDS_MAX as u32));
@@ -64,7 +62,7 @@ pub(crate) fn earliest_scanned(session: &Session) -> Option<Instant> {
 pub fn reports(session: &Session, monitor: Address) -> BTreeMap<Address, (bool, Instant)> {
     let mut reports = BTreeMap::new();
     for record in session.newest_records().filter(|record| record.who == Some(monitor)) {
-        if let EventKind::Client(ClientReport::Judged { node, healthy, .. }) = record.what {
+        if let EventKind::Client(ClientReport::HealthChanged { node, healthy, .. }) = record.what {
             reports.entry(node).or_insert((healthy, record.at));
         }
     }

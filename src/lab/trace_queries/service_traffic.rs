@@ -6,8 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-#[doc(hidden)]
-pub use crate::compat::types::lab_query_service_traffic::*;
 use crate::lab::session::Session;
 use crate::lab::session::track_service_calls::{CallStats, Instance, Phase};
 use crate::oracles::state::observed_health::Cell;
@@ -79,11 +77,11 @@ pub struct Flow {
     /// The services and the addresses of their instances.
     pub layout: ServiceGraph,
     /// Traffic per edge, keyed by the service indices of the caller and the callee.
-    pub ways: BTreeMap<(usize, usize), EdgeTraffic>,
+    pub edges: BTreeMap<(usize, usize), EdgeTraffic>,
     /// Traffic per group of external clients, keyed by service index.
     pub visits: BTreeMap<usize, Visits>,
     /// The number of call attempts with each outcome, keyed by caller and callee. The per-second
-    /// rates in the `ways` field are computed from these counts.
+    /// rates in the `edges` field are computed from these counts.
     pub(crate) calls: SmallMap<(usize, usize), CallStats>,
     /// The number of requests with each outcome, for each group of external clients. The per-second
     /// rates in the `visits` field are computed from these counts.
@@ -101,8 +99,8 @@ impl Flow {
 
         let mut calls = SmallMap::new();
         let mut requests = SmallMap::new();
-        for (caller, service) in layout.parts.iter().enumerate() {
-            for (dependency, &callee) in service.needs.iter().enumerate() {
+        for (caller, service) in layout.services.iter().enumerate() {
+            for (dependency, &callee) in service.dependencies.iter().enumerate() {
                 let timeout = match &service.spec.message_queue {
                     Some(queue) => queue.visibility_timeout,
                     None => service.need(dependency).timeout,
@@ -114,9 +112,9 @@ impl Flow {
             }
         }
 
-        let addresses = layout.parts.iter().flat_map(ResolvedService::copies);
+        let addresses = layout.services.iter().flat_map(ResolvedService::instances);
         Some(Flow {
-            ways: calls.iter().map(|(edge, stats)| (*edge, EdgeTraffic::of(stats))).collect(),
+            edges: calls.iter().map(|(edge, stats)| (*edge, EdgeTraffic::of(stats))).collect(),
             visits: requests.iter().map(|(source, stats)| (*source, Visits::of(stats))).collect(),
             instances: addresses.map(|address| (address, meter.instance(address))).collect(),
             layout,
@@ -126,7 +124,7 @@ impl Flow {
     }
 
     /// Returns the index of the service that an instance belongs to.
-    pub fn part(&self, address: Address) -> Option<usize> {
+    pub fn service_of(&self, address: Address) -> Option<usize> {
         self.layout.index_of(address)
     }
 
@@ -136,7 +134,7 @@ impl Flow {
 
     /// Groups the services by call depth: clients first, storage last.
     pub fn layers(&self) -> Vec<Vec<usize>> {
-        let services = &self.layout.parts;
+        let services = &self.layout.services;
         let mut depths = vec![0_usize; services.len()];
         // Make each callee deeper than its callers, repeating once per service, which is enough for
         // the longest acyclic path. Repeating until nothing changes is unsafe, because health
@@ -144,7 +142,7 @@ impl Flow {
         for _ in 0..services.len() {
             for (caller, service) in services.iter().enumerate() {
                 let below_caller = (depths[caller] + 1).min(services.len() - 1);
-                for &callee in service.needs.iter().filter(|callee| **callee != caller) {
+                for &callee in service.dependencies.iter().filter(|callee| **callee != caller) {
                     depths[callee] = depths[callee].max(below_caller);
                 }
             }
@@ -167,20 +165,20 @@ pub(crate) fn out_of_rotation(
     flow: &Flow,
     service: usize,
 ) -> BTreeSet<Address> {
-    let callee = &flow.layout.parts[service];
+    let callee = &flow.layout.services[service];
     let mut removed = BTreeSet::new();
     for &caller in &callee.callers {
         // Ignore callers that are not running, because their health check results are stale.
         if is_running(scene, flow, caller)
             && let Some(dependency) = dependency_index(flow, caller, service)
-            && let Some(load) = session.pressure(caller)
+            && let Some(load) = session.utilisation(caller)
             && let Some(pool) = load.pools.get(dependency)
         {
-            removed.extend(pool.out.iter().copied());
+            removed.extend(pool.ejected.iter().copied());
         }
     }
 
-    let instances = callee.copies().filter(|address| address.is_node());
+    let instances = callee.instances().filter(|address| address.is_node());
     removed.extend(instances.filter(|instance| is_unhealthy_to_clients(session, *instance)));
     removed
 }
@@ -192,14 +190,14 @@ fn is_running(scene: &WorldSnapshot, flow: &Flow, instance: Address) -> bool {
 
 /// Returns the position of `service` among the dependencies of the instance `caller`.
 fn dependency_index(flow: &Flow, caller: Address, service: usize) -> Option<usize> {
-    let dependencies = &flow.layout.parts[flow.part(caller)?].needs;
+    let dependencies = &flow.layout.services[flow.service_of(caller)?].dependencies;
     dependencies.iter().position(|dependency| *dependency == service)
 }
 
 /// Returns whether the load balancer of the users who call an instance directly considers it
 /// unhealthy. A monitor's report does not count, because it takes no instance out of rotation.
 fn is_unhealthy_to_clients(session: &Session, instance: Address) -> bool {
-    let mut reports = session.panel().truth().observed_health().of(instance);
+    let mut reports = session.oracles().truth().observed_health().of(instance);
     reports.any(|(observer, health)| {
         // `Alarm` and `Detected` are the two states in which the observer sees the instance as
         // unhealthy.
@@ -225,11 +223,11 @@ mod tests {
         assert_eq!(flow.layers(), [[0], [1], [2], [3]]);
         let calm =
             |way: &EdgeTraffic| (70.0..130.0).contains(&way.calls) && way.bad_percent() < 1.0;
-        assert!(flow.ways.len() == 3 && flow.ways.values().all(calm), "{:?}", flow.ways);
+        assert!(flow.edges.len() == 3 && flow.edges.values().all(calm), "{:?}", flow.edges);
         assert!(flow.visits[&0].bad_percent() < 1.0, "{:?}", flow.visits);
         session.advance_to(Instant(28_000_000), u64::MAX);
         let flow = Flow::of(&session).expect("it is a system");
-        let way = flow.ways[&(2, 3)];
+        let way = flow.edges[&(2, 3)];
         assert!(way.timeouts + way.errors > 20.0 && flow.visits[&0].bad_percent() > 30.0);
     }
 }

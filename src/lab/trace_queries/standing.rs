@@ -48,7 +48,7 @@ fn has_leader_after(scene: &WorldSnapshot, epoch: u64) -> bool {
 impl Session {
     /// Returns a node's role at the current position, of which `scene` is the snapshot.
     pub(crate) fn role_of(&self, scene: &WorldSnapshot, node: Address) -> Option<NodeRole> {
-        let terms = &self.scenario().protocol.entry().words;
+        let terms = &self.scenario().protocol.entry().terminology;
         let mut node_role = NodeRole::of(scene, terms, node)?;
         // In some protocols, the round that a node's messages carry is not the epoch of its status.
         if node_role.epoch.is_some()

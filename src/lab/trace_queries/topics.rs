@@ -41,7 +41,7 @@ fn named_by(session: &Session, record: &Record) -> Option<Topic> {
             Some(of_client_message(record.who?, detail))
         }
         EventKind::Client(
-            ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. },
+            ClientReport::Returned { call, .. } | ClientReport::Abandoned { call, .. },
         ) => Some((*call).into()),
         EventKind::Fired { timer } => of_timer(session, timer),
         _ => (session.facts().topic)(record),

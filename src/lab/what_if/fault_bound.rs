@@ -30,8 +30,8 @@ impl Faulty {
     pub fn tolerated(self, scenario: &Scenario) -> usize {
         let bound = scenario.bound();
         usize::from(match self {
-            Faulty::Down => bound.down,
-            Faulty::Byzantine => bound.liars,
+            Faulty::Down => bound.crashed,
+            Faulty::Byzantine => bound.byzantine,
         })
     }
 }

@@ -76,7 +76,7 @@ fn strengths(fault: &FaultSpec) -> &'static [PathAndTitle] {
         FaultSpec::Leak { .. } => &[("latent", "latent period"), ("gray", "gray period")],
         FaultSpec::GrayContent { .. } => &[("keys", "share of keys")],
         FaultSpec::Errors { .. }
-        | FaultSpec::WrongCore { .. }
+        | FaultSpec::FaultyCore { .. }
         | FaultSpec::FlipBit { place: CorruptionSite::Transit, .. } => &[("rate", "error rate")],
         FaultSpec::Equivocate { .. } | FaultSpec::Lie { .. } | FaultSpec::Withhold { .. } => {
             &[("nodes", "set of nodes")]
@@ -128,16 +128,16 @@ const fn of_protocol(protocol: &ProtocolSpec) -> &'static [PathAndTitle] {
 /// Lists the numbers of the service with the `faulty` instance, or else of the last service: its
 /// callers' timeouts and attempts, its replicas, and the request rate of the first traffic source.
 fn of_services(graph: &ServiceGraph, faulty: Option<Address>) -> Vec<Number> {
-    let services = &graph.parts;
+    let services = &graph.services;
     let with_fault =
-        services.iter().position(|service| service.copies().any(|node| Some(node) == faulty));
+        services.iter().position(|service| service.instances().any(|node| Some(node) == faulty));
     // An outside service is a traffic source, which stands for the clients.
     let last = services.iter().rposition(|service| !service.is_outside());
     let Some(index) = with_fault.or(last) else { return Vec::new() };
     let name = &services[index].name;
 
     let mut numbers = Vec::new();
-    let callers = services.iter().filter(|caller| caller.needs.contains(&index));
+    let callers = services.iter().filter(|caller| caller.dependencies.contains(&index));
     for caller in callers.map(|caller| &caller.name).take(CALLERS_MAX) {
         numbers.push(Number {
             path: format!("{caller}.{name}.timeout"),

@@ -72,7 +72,7 @@ fn tolerates_faults_after(change: &Change, faults: &[&AssessedFault], scenario: 
 /// Returns whether the change to PBFT makes the scenario tolerate its Byzantine nodes.
 fn pbft_would_help(to_pbft: &Change, faults: &[&AssessedFault], scenario: &Scenario) -> bool {
     // Consider PBFT only in place of a protocol that is checked for linearizability.
-    if !scenario.protocol.entry().judged.contains(&"linearizable") {
+    if !scenario.protocol.entry().properties.contains(&"linearizable") {
         return false;
     }
     let without_switches = Scenario { switches: Vec::new(), ..scenario.clone() };
@@ -252,13 +252,13 @@ fn endangers_lease(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
 }
 
 fn has_too_many_down(run: &Assessment<'_>) -> bool {
-    let nodes = run.session.scene().nodes;
+    let nodes = run.session.snapshot().nodes;
     let down = nodes.iter().filter(|node| node.is_crashed()).count();
     down > Faulty::Down.tolerated(run.session.scenario())
 }
 
 fn has_retries(run: &Assessment<'_>) -> bool {
-    run.session.scene().switches.contains(&("retry", true))
+    run.session.snapshot().switches.contains(&("retry", true))
 }
 
 fn stalls_disk(fault: &FaultSpec) -> bool {
@@ -288,8 +288,8 @@ fn concerns_faulty_service(text: &str, fault: &AssessedFault, scenario: &Scenari
     if adds_capacity && Faulty::Down.is_due_to(fault) {
         return false;
     }
-    graph.parts.iter().any(|service| {
-        service.copies().any(|node| fault.targets.contains(&node))
+    graph.services.iter().any(|service| {
+        service.instances().any(|node| fault.targets.contains(&node))
             && path.split('.').any(|name| name == service.name)
     })
 }

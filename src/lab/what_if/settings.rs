@@ -8,14 +8,13 @@ use itertools::Itertools;
 
 use crate::lab::parse::former_names;
 use crate::lab::parse::translate_ron_errors::{Wording, same_name};
-use crate::lab::scenario::setting_path::NamedValue;
 use crate::lab::scenario::setting_path::TokenizedScenario;
+use crate::lab::scenario::setting_path::{DEPENDENCIES, NamedValue};
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::scenario::{build_simulation, overrides};
 use crate::lab::session::same_targets::for_rerun;
 use crate::lab::{Scenario, Session};
 use crate::mechanisms::setting_id;
-use crate::protocols::mesh::renamed_fields;
 use crate::sim::{Address, Span};
 
 /// The sizes that default to a majority of the nodes.
@@ -122,31 +121,6 @@ pub(crate) fn outage_time(value: &str) -> Option<Span> {
     Some(Span(Span::parse(value).ok()?.0.checked_mul(INCIDENT_TIME_SCALE)?))
 }
 
-/// Selects the table of renamed fields. A scenario is serialised with its fields' former names, but
-/// the user sees the current ones.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Naming {
-    /// No table: the field was never renamed.
-    AsWritten,
-    Scenario,
-    Service,
-}
-
-impl Naming {
-    /// Returns the current name of a field whose path begins with `prefix`.
-    fn current_name<'a>(self, prefix: &str, field: &'a str) -> &'a str {
-        match self {
-            Naming::AsWritten => field,
-            Naming::Scenario => former_names::current_field(field),
-            // `asks` became `mix` in a service, but `depends_on` in its health check.
-            Naming::Service if field == "asks" && prefix.ends_with(".health_check.") => {
-                "depends_on"
-            }
-            Naming::Service => renamed_fields::current_names(field).next().unwrap_or(field),
-        }
-    }
-}
-
 /// Collects the settings from a scenario's tokens. Each `at` is the index of a value's first token.
 struct Collector<'a> {
     tokens: TokenizedScenario<'a>,
@@ -159,15 +133,15 @@ impl Collector<'_> {
         for NamedValue { name: field, value: at } in self.tokens.fields(0) {
             match field.as_str() {
                 // List services and protocol options without a prefix, as in `election_timeout`.
-                "protocol" if is_graph => self.add_items("", at, Naming::Service),
-                "protocol" if !is_custom => self.add_fields("", at, Naming::AsWritten),
+                "protocol" if is_graph => self.add_items("", at),
+                "protocol" if !is_custom => self.add_fields("", at),
                 // Leave out the settings of a single cluster if the scenario is a service graph.
                 "nodes" | "disk" | "service" | "workload" if is_graph => {}
                 "service" if scenario.service.is_none() => {}
                 "nodes" | "network" | "disk" | "service" | "workload" | "bounds" => {
-                    self.add(field, at, Naming::Scenario);
+                    self.add(field, at);
                 }
-                "monitors" => self.add_items("monitors.", at, Naming::Scenario),
+                "monitors" => self.add_items("monitors.", at),
                 "faults" => self.add_faults(scenario, at),
                 _ => {}
             }
@@ -178,7 +152,7 @@ impl Collector<'_> {
     fn add_faults(&mut self, scenario: &Scenario, at: usize) {
         let faults = self.tokens.fields(at).into_iter();
         for (fault, id) in faults.zip(scenario.fault_ids()) {
-            self.add_fields(&format!("{id}."), fault.value, Naming::AsWritten);
+            self.add_fields(&format!("{id}."), fault.value);
         }
     }
 
@@ -196,44 +170,36 @@ impl Collector<'_> {
     }
 
     /// Adds the members of a list or a map, whose names are the user's own.
-    fn add_items(&mut self, prefix: &str, at: usize, naming: Naming) {
+    fn add_items(&mut self, prefix: &str, at: usize) {
         for NamedValue { name, value: item } in self.tokens.fields(at) {
-            self.add_fields(&format!("{prefix}{name}."), item, naming);
+            self.add_fields(&format!("{prefix}{name}."), item);
         }
     }
 
-    fn add_fields(&mut self, prefix: &str, at: usize, naming: Naming) {
-        let fields = self.tokens.fields(at);
-        let dependencies = match fields.iter().find(|field| field.name == "needs") {
-            Some(needs) => self.tokens.fields(needs.value),
-            None => Vec::new(),
-        };
-        let has_service_time = fields.iter().any(|field| field.name == "service_time");
-        for NamedValue { name: field, value } in fields {
-            let name = naming.current_name(prefix, &field);
+    fn add_fields(&mut self, prefix: &str, at: usize) {
+        for NamedValue { name: field, value } in self.tokens.fields(at) {
             match field.as_str() {
                 "id" => {}
-                // The former field for a service's time has no effect beside the current one.
-                "takes" if has_service_time => {}
-                // `--set` lets a path omit `needs` (a service's dependencies) and `fault`, so list
-                // their contents without that name.
-                "needs" => self.add_items(prefix, value, naming),
-                "fault" => self.add_fields(prefix, value, naming),
-                // A dependency may have the current name of a field, such as `cache`. The path then
-                // means the dependency, so list the field under its former name.
-                _ if dependencies.iter().any(|service| service.name == name) => {
-                    self.add(format!("{prefix}{field}"), value, naming);
+                // `--set` lets a path omit a service's `depends_on`, and `fault`, so list their
+                // contents without that name.
+                DEPENDENCIES if self.tokens.token_text(value) == "{" => {
+                    self.add_items(prefix, value)
                 }
-                _ => self.add(format!("{prefix}{name}"), value, naming),
+                "fault" => self.add_fields(prefix, value),
+                _ if self.tokens.shadowing_dependency(at, &field).is_some() => {
+                    let other_name = former_names::of(&field).next().unwrap_or(&field);
+                    self.add(format!("{prefix}{other_name}"), value);
+                }
+                _ => self.add(format!("{prefix}{field}"), value),
             }
         }
     }
 
     /// Adds a value or, if it is a struct, its fields.
-    fn add(&mut self, name: String, at: usize, naming: Naming) {
+    fn add(&mut self, name: String, at: usize) {
         let is_collection = matches!(self.tokens.token_text(at), "[" | "{");
         if !is_collection && !self.tokens.fields(at).is_empty() {
-            return self.add_fields(&format!("{name}."), at, naming);
+            return self.add_fields(&format!("{name}."), at);
         }
         // Keep the first of two settings with one name, since a path reaches only that one. For
         // example, the trigger `After` and the fault that it wraps can both have `lasts`.

@@ -30,8 +30,8 @@ fn check_round_trip(session: &Session) -> usize {
         let mut same = with_settings(&written, &text).unwrap_or_else(|error| panic!("{error}"));
         let has_switch = same.switches != written.switches;
         if has_switch {
-            let after = Session::new(same.clone(), 1).scene().switches;
-            assert_eq!(after, Session::new(written.clone(), 1).scene().switches, "{text}");
+            let after = Session::new(same.clone(), 1).snapshot().switches;
+            assert_eq!(after, Session::new(written.clone(), 1).snapshot().switches, "{text}");
             same.switches.clone_from(&written.switches);
         }
         // A service's time has a current and a former field.
@@ -106,7 +106,7 @@ fn a_mechanism_works_wherever_the_catalogue_says_or_names_what_it_needs() {
                 Ok(changed) => {
                     let mut session = Session::new(changed, 1);
                     session.advance_to(Instant(1), u64::MAX);
-                    assert!(session.scene().switches.contains(&(switch, true)), "{text}");
+                    assert!(session.snapshot().switches.contains(&(switch, true)), "{text}");
                 }
                 Err(error) => {
                     let has_clients = plain.clients() > 0 && plain.services().is_none();
@@ -145,14 +145,14 @@ fn an_unused_mechanism_leaves_the_run_as_it_is() {
         session.apply(RunCommand::Inject { fault, heal_after: None });
         session.advance_to(Instant(2_500_000), u64::MAX);
         let written = for_rerun(&session);
-        for change in Change::all(&written, &session.scene().switches) {
+        for change in Change::all(&written, &session.snapshot().switches) {
             if missing_prerequisite(&change, &session).is_some() {
                 let other = change.start(&written, None, 1).expect("it applies");
                 let mut twin =
                     ComparisonRun::new(other, Vec::new(), Instant::ZERO).beside(&session);
                 while !twin.follow(&session, u64::MAX) {}
                 assert_eq!(
-                    twin.shared.parting, None,
+                    twin.shared.divergence, None,
                     "{}, {}: {change}",
                     written.title, variant.name
                 );
@@ -171,7 +171,7 @@ fn a_split_has_the_target_on_a_side_that_is_no_majority() {
             let fault = (SPLIT.make)(&Target::Node(target), nodes);
             assert_eq!(mark(&fault) == "isolated", nodes < 4, "a node with company is not alone");
             session.apply(RunCommand::Inject { fault, heal_after: None });
-            let links = session.scene().links;
+            let links = session.snapshot().links;
             let unreachable = links.iter().filter(|link| link.cut && link.from == target).count();
             assert_eq!(unreachable, usize::from(nodes.div_ceil(2)), "{target} of {nodes}");
             assert_eq!(links.len(), 2 * unreachable * usize::from(nodes / 2));

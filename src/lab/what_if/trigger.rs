@@ -75,14 +75,14 @@ impl Trigger {
         match self {
             Trigger::Wait => true,
             // An election applies only if another node is the leader now.
-            Trigger::Elect if is_leader(run, node) || run.scene().leader().is_none() => false,
+            Trigger::Elect if is_leader(run, node) || run.snapshot().leader().is_none() => false,
             Trigger::Elect => try_manually(run, &Sentence::Fire { owner: node, timer: None }),
             Trigger::Write | Trigger::Read => {
                 let writes = self == Trigger::Write;
                 try_manually(run, &Sentence::Request { client, writes, key: 1, node })
             }
             Trigger::Restart => try_restart(run, node),
-            Trigger::Failover => match run.scene().leader() {
+            Trigger::Failover => match run.snapshot().leader() {
                 Some(leader) if leader != node => {
                     try_inject(run, FaultSpec::CrashStop { node: Target::Node(leader) })
                 }
@@ -105,7 +105,7 @@ fn run_until_active(run: &mut Session, fault: FaultId, period: Span, steps_max: 
 }
 
 fn is_leader(run: &Session, node: Address) -> bool {
-    run.scene().leader() == Some(node)
+    run.snapshot().leader() == Some(node)
 }
 
 fn try_inject(run: &mut Session, fault: FaultSpec) -> bool {
@@ -133,7 +133,8 @@ fn try_manually(run: &mut Session, command: &Sentence) -> bool {
 
 /// Crashes and restarts a node or, if it is already down, heals the faults that crashed it.
 fn try_restart(run: &mut Session, node: Address) -> bool {
-    let Some(state) = run.scene().nodes.get(node.index()).map(NodeSnapshot::process_state) else {
+    let Some(state) = run.snapshot().nodes.get(node.index()).map(NodeSnapshot::process_state)
+    else {
         return false;
     };
     if state != ProcessState::Down {

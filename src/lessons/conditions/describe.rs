@@ -4,19 +4,19 @@ use std::fmt;
 
 use itertools::Itertools;
 
-use super::predicate::{Calls, Predicate, Who};
+use super::predicate::{Calls, NodeRef, Predicate};
 use crate::english;
 use crate::lab::text::fault_descriptions::names;
 
-impl fmt::Display for Who {
+impl fmt::Display for NodeRef {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Who::Anybody => f.write_str("a node"),
-            Who::Node(node) => write!(f, "{node}"),
-            Who::Nodes(nodes) => f.write_str(&names(nodes, nodes.len())),
-            Who::Same(name) => write!(f, "the node of `{name}`"),
-            Who::Leader => f.write_str("the leader"),
-            Who::Follower => f.write_str("a follower"),
+            NodeRef::Anybody => f.write_str("a node"),
+            NodeRef::Node(node) => write!(f, "{node}"),
+            NodeRef::Nodes(nodes) => f.write_str(&names(nodes, nodes.len())),
+            NodeRef::Same(name) => write!(f, "the node of `{name}`"),
+            NodeRef::Leader => f.write_str("the leader"),
+            NodeRef::Follower => f.write_str("a follower"),
         }
     }
 }
@@ -28,15 +28,15 @@ impl fmt::Display for Predicate {
             Predicate::Found(name) => write!(f, "`{name}` does not hold"),
             Predicate::Cleared(name) => write!(f, "`{name}` holds again"),
             Predicate::Fails => f.write_str("a client sees a failure"),
-            Predicate::Stage { fault, is } => write!(f, "F{fault} is {}", is.stage().word()),
+            Predicate::Stage { fault, is } => write!(f, "F{fault} is {}", is.stage().name()),
             Predicate::Fault { is, stage, on } => {
                 write!(f, "there is the fault `{is}` on {on}")?;
                 if let Some(status) = stage {
-                    write!(f, ", {}", status.stage().word())?;
+                    write!(f, ", {}", status.stage().name())?;
                 }
                 Ok(())
             }
-            Predicate::Life { who, is } => write!(f, "{who} is {}", is.life().word()),
+            Predicate::NodeState { who, is } => write!(f, "{who} is {}", is.process_state().name()),
             Predicate::Leads(who) => write!(f, "{who} is the leader"),
             Predicate::Returned(who) => write!(f, "{who} restarted"),
             Predicate::Forgot(who) => write!(f, "the disk of {who} lost writes"),
@@ -56,9 +56,9 @@ impl fmt::Display for Predicate {
                 Ok(())
             }
             Predicate::Slowest => f.write_str("a request completed"),
-            Predicate::Heard { from, by } => write!(f, "{by} received a message from {from}"),
-            Predicate::GaveUp => f.write_str("a request failed"),
-            Predicate::Judged { node, healthy } => {
+            Predicate::Received { from, by } => write!(f, "{by} received a message from {from}"),
+            Predicate::Abandoned => f.write_str("a request failed"),
+            Predicate::HealthReported { node, healthy } => {
                 let health = if *healthy { "healthy" } else { "unhealthy" };
                 write!(f, "a monitor reports {node} as {health}")
             }
@@ -69,7 +69,7 @@ impl fmt::Display for Predicate {
             Predicate::Event(name) => write!(f, "the event `{name}`"),
             Predicate::After(name, part) => write!(f, "after `{name}`, {part}"),
             Predicate::In(name, part) => write!(f, "in the run `{name}`, {part}"),
-            Predicate::Parts => f.write_str("the runs diverge"),
+            Predicate::Diverged => f.write_str("the runs diverge"),
         }
     }
 }

@@ -5,8 +5,8 @@
 //! *finding* is a violation that an oracle (correctness checker) has reported.
 //!
 //! [`Predicate::holds`] is the entry point. It takes a [`PredicateContext`], which says which run
-//! to search and from which record on. In a trace record, `what` is the event and `who` is the node
-//! or client at which it occurred. For the present state of the nodes, `Session::scene` gives each
+//! to search and from which record on. In a trace record, `what` is the event and `node` is the node
+//! or client at which it occurred. For the present state of the nodes, `Session::snapshot` gives each
 //! node's process state, role and epoch.
 
 mod describe;
@@ -14,7 +14,7 @@ pub mod predicate;
 
 use std::collections::BTreeMap;
 
-use predicate::{Calls, Predicate, StageName, Who};
+use predicate::{Calls, NodeRef, Predicate, StageName};
 
 use crate::faults::Target;
 use crate::lab::text::trace_record::{self, Tense};
@@ -34,7 +34,7 @@ pub struct Match {
     /// Simulated time of the event that made the predicate true.
     pub at: Instant,
     /// The node or client involved in the matched event, if any.
-    pub who: Option<Address>,
+    pub node: Option<Address>,
     /// The leadership term or epoch involved in the matched event, if any.
     pub term: Option<u64>,
     /// English description of the matched event.
@@ -49,13 +49,13 @@ pub struct Match {
 impl Match {
     /// Creates a match on a single event that has no node, term or duration.
     pub(super) const fn new(record: EventId, at: Instant, text: String) -> Match {
-        Match { record, at, who: None, term: None, text, took: None, count: 1 }
+        Match { record, at, node: None, term: None, text, took: None, count: 1 }
     }
 
     /// Returns whether the match is an event of the run. One with a duration but no node comes from
     /// a predicate such as `Passed`, and only says that time has passed.
     pub(super) const fn is_real_event(&self) -> bool {
-        self.who.is_some() || self.took.is_none()
+        self.node.is_some() || self.took.is_none()
     }
 }
 
@@ -75,7 +75,7 @@ pub struct SideRun {
     /// The trace record and the time at which this run branched off from its parent run.
     pub since: (EventId, Instant),
     /// The events of this run that lesson steps have named.
-    pub marks: NamedEvents,
+    pub named_events: NamedEvents,
 }
 
 /// The context for evaluating predicates: a run, the point from which its events count, and the
@@ -136,7 +136,7 @@ impl<'a> PredicateContext<'a> {
         let (first_record, start_time) = side_run.since;
         Some(PredicateContext {
             session: &side_run.session,
-            named_events: Some(&side_run.marks),
+            named_events: Some(&side_run.named_events),
             side_runs: self.side_runs,
             first_record,
             start_time,
@@ -161,24 +161,24 @@ impl<'a> PredicateContext<'a> {
     }
 
     /// Returns whether `selector` selects the node at `address`.
-    pub(super) fn matches_node(&self, selector: &Who, address: Option<Address>) -> bool {
+    pub(super) fn matches_node(&self, selector: &NodeRef, address: Option<Address>) -> bool {
         // An event that belongs to no node matches only the selector that accepts anything.
-        let Some(address) = address else { return *selector == Who::Anybody };
+        let Some(address) = address else { return *selector == NodeRef::Anybody };
         match selector {
-            Who::Anybody => true,
-            Who::Node(node) => address == *node,
-            Who::Nodes(nodes) => nodes.contains(&address),
-            Who::Same(name) => {
-                self.named_event(name).is_some_and(|event| event.who == Some(address))
+            NodeRef::Anybody => true,
+            NodeRef::Node(node) => address == *node,
+            NodeRef::Nodes(nodes) => nodes.contains(&address),
+            NodeRef::Same(name) => {
+                self.named_event(name).is_some_and(|event| event.node == Some(address))
             }
-            Who::Leader => self.is_leader(address),
-            Who::Follower => address.is_node() && !self.is_leader(address),
+            NodeRef::Leader => self.is_leader(address),
+            NodeRef::Follower => address.is_node() && !self.is_leader(address),
         }
     }
 
     /// Returns whether a node is the leader. If several claim to be, the highest epoch wins.
     fn is_leader(&self, address: Address) -> bool {
-        let nodes = self.session.scene().nodes;
+        let nodes = self.session.snapshot().nodes;
         let leaders =
             nodes.iter().filter(|node| !node.is_crashed() && node.status().role == Role::Leader);
         leaders
@@ -196,9 +196,9 @@ impl<'a> PredicateContext<'a> {
             ) => Some(entry.epoch),
             _ => None,
         };
-        let vocabulary = &self.session.scenario().protocol.entry().words;
+        let vocabulary = &self.session.scenario().protocol.entry().terminology;
         let text = trace_record::sentence(record, vocabulary, Tense::Past);
-        Match { who: record.who, term, ..Match::new(record.id, record.at, text) }
+        Match { node: record.who, term, ..Match::new(record.id, record.at, text) }
     }
 
     /// Returns a match on the present moment, for a predicate that has no event of its own.
@@ -249,7 +249,7 @@ impl<'a> PredicateContext<'a> {
 
     /// Finds the first message delivered from one of `senders` to one of `receivers`. Messages sent
     /// before this context's start time are ignored.
-    fn first_delivery(&self, senders: &Who, receivers: &Who) -> Option<Match> {
+    fn first_delivery(&self, senders: &NodeRef, receivers: &NodeRef) -> Option<Match> {
         for record in self.records() {
             let EventKind::Delivered { from: sender, detail } = &record.what else { continue };
             let receiver = record.who;
@@ -260,7 +260,7 @@ impl<'a> PredicateContext<'a> {
                 && self.was_sent_since_start(record)
             {
                 return Some(Match {
-                    who: Some(*sender),
+                    node: Some(*sender),
                     text: trace_record::describe_delivery(*sender, detail, record),
                     took: Some(record.at.since(self.start_time)),
                     ..self.match_from_record(record)
@@ -295,7 +295,9 @@ impl Predicate {
                 })
             }
             Predicate::Fault { is: name, stage, on } => match_fault_type(context, name, *stage, on),
-            Predicate::Life { who, is: state } => match_process_state(context, who, state.life()),
+            Predicate::NodeState { who, is: state } => {
+                match_process_state(context, who, state.process_state())
+            }
             Predicate::Leads(who) => match_leader(context, who),
             Predicate::Decided(min_slot) => context.first_match(|record| {
                 matches!(record.what, EventKind::Noted(ProtocolEvent::Decided { slot, .. })
@@ -312,7 +314,7 @@ impl Predicate {
                 let slowest = responses.max_by_key(|response| context.latency(response))?;
                 Some(context.match_from_response(slowest))
             }
-            Predicate::Heard { from, by } => context.first_delivery(from, by),
+            Predicate::Received { from, by } => context.first_delivery(from, by),
             Predicate::Passed(duration) => match_elapsed(context, *duration),
             Predicate::All(parts) => match_all(context, parts),
             Predicate::Any(parts) => {
@@ -324,13 +326,13 @@ impl Predicate {
             Predicate::After(name, part) => part.holds(&context.after_event(name)?),
             Predicate::In(name, part) => part.holds(&context.in_side_run(name)?),
             // Divergence involves several runs, so the comparison step checks it.
-            Predicate::Parts => None,
+            Predicate::Diverged => None,
             Predicate::Returned(_)
             | Predicate::Forgot(_)
             | Predicate::Appended(_)
             | Predicate::Contained { .. }
-            | Predicate::Judged { .. }
-            | Predicate::GaveUp => {
+            | Predicate::HealthReported { .. }
+            | Predicate::Abandoned => {
                 context.first_match(|record| self.matches_record(record, context))
             }
         }
@@ -389,11 +391,13 @@ impl Predicate {
                 (by == mechanism || by == crate::mechanisms::title(mechanism))
                     && context.matches_node(at, record.who)
             }
-            (Predicate::GaveUp, EventKind::Client(ClientReport::GaveUp { .. })) => true,
+            (Predicate::Abandoned, EventKind::Client(ClientReport::Abandoned { .. })) => true,
             (
-                Predicate::Judged { node, healthy },
-                EventKind::Client(ClientReport::Judged {
-                    node: address, healthy: reported, ..
+                Predicate::HealthReported { node, healthy },
+                EventKind::Client(ClientReport::HealthChanged {
+                    node: address,
+                    healthy: reported,
+                    ..
                 }),
             ) => healthy == reported && context.matches_node(node, Some(*address)),
             _ => false,
@@ -434,12 +438,12 @@ fn match_cleared(context: &PredicateContext<'_>, name: &str) -> Option<Match> {
         Signal::Cleared { property, subject, at, event }
             if *property == name && *event >= context.first_record =>
         {
-            let (who, term) = node_and_term(*subject);
+            let (node, term) = node_and_term(*subject);
             let text = match *property {
                 "lacks acknowledged data" => format!("{subject} has all acknowledged writes again"),
                 _ => format!("error ended at {subject}: {}", display_names::error_name(property)),
             };
-            Some(Match { who, term, ..Match::new(*event, *at, text) })
+            Some(Match { node, term, ..Match::new(*event, *at, text) })
         }
         _ => None,
     })
@@ -473,13 +477,13 @@ fn match_fault_type(
     context: &PredicateContext<'_>,
     name: &str,
     wanted_status: Option<StageName>,
-    target: &Who,
+    target: &NodeRef,
 ) -> Option<Match> {
     match_fault(context, |fault, status| {
         let variant = crate::faults::variant(&fault.spec);
         (variant.name == name || variant.title() == name)
             && wanted_status.is_none_or(|wanted| wanted.stage() == status)
-            && (*target == Who::Anybody
+            && (*target == NodeRef::Anybody
                 || context.matches_node(target, target_of(context.session, fault)))
     })
 }
@@ -498,14 +502,15 @@ fn match_fault(
         FaultStatus::Dormant | FaultStatus::Healed => injected,
     };
     let at = session.record(record).map_or(fault.at, |record| record.at);
-    let text = fault_descriptions::broke(session, &fault);
-    Some(Match { who: target_of(session, &fault), ..Match::new(record, at, text) })
+    let text = fault_descriptions::describe_effect(session, &fault);
+    Some(Match { node: target_of(session, &fault), ..Match::new(record, at, text) })
 }
 
 /// Returns the record at which a fault was injected.
 fn injection(session: &Session, fault: FaultId) -> Option<EventId> {
-    let found =
-        session.milestones().find(|milestone| milestone.what == MilestoneEvent::Injected(fault))?;
+    let found = session
+        .milestones()
+        .find(|milestone| milestone.event == MilestoneEvent::Injected(fault))?;
     Some(found.record)
 }
 
@@ -526,7 +531,7 @@ fn target_of(session: &Session, fault: &Fault) -> Option<Address> {
     let mut records =
         (first..first + TARGET_SEARCH_RECORDS).filter_map(|id| session.record(EventId(id)));
     records.find_map(|record| match &record.what {
-        EventKind::Pulled { fault: id, lever: primitive } if *id == fault.id => {
+        EventKind::PrimitiveApplied { fault: id, primitive } if *id == fault.id => {
             first_target(primitive)
         }
         _ => None,
@@ -541,30 +546,33 @@ fn first_target(primitive: &FaultPrimitive) -> Option<Address> {
 /// Matches the latest record in which a selected node entered the state that it is now in.
 fn match_process_state(
     context: &PredicateContext<'_>,
-    selector: &Who,
+    selector: &NodeRef,
     state: ProcessState,
 ) -> Option<Match> {
-    let nodes = context.session.scene().nodes;
+    let nodes = context.session.snapshot().nodes;
     let address = nodes
         .iter()
         .filter(|node| node.process_state() == state)
         .map(|node| node.address)
         .find(|address| context.matches_node(selector, Some(*address)))?;
 
-    let state_change = context
-        .session
-        .newest_records()
-        .find(|record| record.who == Some(address) && record.what == EventKind::Life(state));
+    let state_change = context.session.newest_records().find(|record| {
+        record.who == Some(address) && record.what == EventKind::StateChanged(state)
+    });
     if let Some(record) = state_change {
         return Some(context.match_from_record(record));
     }
     // No record of a change of state is in memory, as for a node that has always been up.
-    Some(Match { who: Some(address), text: format!("{address} is running"), ..context.match_now() })
+    Some(Match {
+        node: Some(address),
+        text: format!("{address} is running"),
+        ..context.match_now()
+    })
 }
 
 /// Matches the record in which the current leader was elected, if it is one of the selected nodes.
-fn match_leader(context: &PredicateContext<'_>, selector: &Who) -> Option<Match> {
-    let nodes = context.session.scene().nodes;
+fn match_leader(context: &PredicateContext<'_>, selector: &NodeRef) -> Option<Match> {
+    let nodes = context.session.snapshot().nodes;
     let leader = nodes.iter().map(|node| node.address).find(|address| {
         context.is_leader(*address) && context.matches_node(selector, Some(*address))
     })?;
@@ -575,17 +583,17 @@ fn match_leader(context: &PredicateContext<'_>, selector: &Who) -> Option<Match>
     });
     match election {
         Some(record) => Some(context.match_from_record(record)),
-        None => Some(Match { who: Some(leader), ..context.match_now() }),
+        None => Some(Match { node: Some(leader), ..context.match_now() }),
     }
 }
 
 fn match_from_finding(session: &Session, finding: &Finding) -> Match {
-    let (who, term) = node_and_term(finding.subject);
+    let (node, term) = node_and_term(finding.subject);
     // If the violation is not about a particular node, use the node of the trace record at which it
     // was detected.
-    let who = who.or_else(|| session.record(finding.event)?.who);
+    let node = node.or_else(|| session.record(finding.event)?.who);
     let text = findings::for_lesson(session, finding);
-    Match { who, term, ..Match::new(finding.event, finding.at, text) }
+    Match { node, term, ..Match::new(finding.event, finding.at, text) }
 }
 
 /// Returns the node or client, and the term, that a finding is about, as far as it has them.

@@ -1,7 +1,7 @@
 //! The file format of predicates over a run. The `conditions` module evaluates them.
 //!
 //! Most predicates describe history, and match the first record of an event. A few describe the
-//! current state (`Fault`, `Life`, `Leads`). Most lesson steps consider only the events since the
+//! current state (`Fault`, `NodeState`, `Leads`). Most lesson steps consider only the events since the
 //! step began, but an `Explain` step considers the whole run. `After` starts from a named event,
 //! and `In` evaluates in another run.
 
@@ -39,39 +39,39 @@ pub enum Predicate {
         stage: Option<StageName>,
         /// The node that the fault must target. Any node matches by default.
         #[serde(default)]
-        on: Who,
+        on: NodeRef,
     },
     /// A node is currently up, paused or down.
-    #[serde(rename(deserialize = "NodeState"), alias = "Life")]
-    Life {
+    #[serde(alias = "Life")]
+    NodeState {
         /// The node whose process state is tested. Any node matches by default.
         #[serde(default)]
-        who: Who,
+        who: NodeRef,
         /// The required process state.
-        is: LifeName,
+        is: ProcessStateName,
     },
     /// A node is the current leader and is not down.
-    Leads(Who),
+    Leads(NodeRef),
     /// A node restarted.
-    Returned(Who),
+    Returned(NodeRef),
     /// A node's disk lost writes in a crash.
-    Forgot(Who),
+    Forgot(NodeRef),
     /// A node appended an entry to its log.
-    Appended(Who),
+    Appended(NodeRef),
     /// A fault-tolerance mechanism contained an error at a node.
     Contained {
         /// Name of the fault-tolerance mechanism that contained the error.
         by: String,
         /// The node at which the error was contained. Any node matches by default.
         #[serde(default)]
-        at: Who,
+        at: NodeRef,
     },
     /// A monitor reported a node as healthy or unhealthy.
-    #[serde(rename(deserialize = "HealthReported"), alias = "Judged")]
-    Judged {
+    #[serde(alias = "Judged")]
+    HealthReported {
         /// The node whose health the monitor reported. Any node matches by default.
         #[serde(default)]
-        node: Who,
+        node: NodeRef,
         /// Whether the monitor reported the node as healthy.
         healthy: bool,
     },
@@ -95,18 +95,18 @@ pub enum Predicate {
     /// One node received a message from another. For example, `Heard(from: Node("n1"))` matches the
     /// first delivered message from `n1`. Messages that were already in flight when the predicate's
     /// time window began do not count.
-    #[serde(rename(deserialize = "Received"), alias = "Heard")]
-    Heard {
+    #[serde(alias = "Heard")]
+    Received {
         /// The node that sent the message.
         #[serde(default)]
-        from: Who,
+        from: NodeRef,
         /// The node that received the message.
         #[serde(default)]
-        by: Who,
+        by: NodeRef,
     },
     /// A client abandoned a request.
-    #[serde(rename(deserialize = "Abandoned"), alias = "GaveUp")]
-    GaveUp,
+    #[serde(alias = "GaveUp")]
+    Abandoned,
     /// This much simulated time has passed.
     Passed(Span),
     /// All of the nested predicates hold.
@@ -127,13 +127,14 @@ pub enum Predicate {
     In(String, Box<Predicate>),
     /// The side-by-side runs of a `Compare` lesson step diverge. Valid only as that step's stop
     /// condition, `until`.
-    #[serde(rename(deserialize = "Diverged"), alias = "Parts")]
-    Parts,
+    #[serde(alias = "Parts")]
+    Diverged,
 }
 
 /// Selects the nodes that a predicate or lesson step refers to, such as `Node("n2")` or `Leader`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Who {
+#[serde(rename = "Who")]
+pub enum NodeRef {
     /// Any node.
     #[default]
     Anybody,
@@ -163,7 +164,8 @@ pub enum StageName {
 
 /// A node's process state, as written in a lesson file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum LifeName {
+#[serde(rename = "LifeName")]
+pub enum ProcessStateName {
     /// The process is running.
     Up,
     /// The process is paused, as in a GC pause.
@@ -195,13 +197,13 @@ impl StageName {
     }
 }
 
-impl LifeName {
+impl ProcessStateName {
     /// Converts to the corresponding `ProcessState`.
-    pub const fn life(self) -> ProcessState {
+    pub const fn process_state(self) -> ProcessState {
         match self {
-            LifeName::Up => ProcessState::Up,
-            LifeName::Paused => ProcessState::Paused,
-            LifeName::Down => ProcessState::Down,
+            ProcessStateName::Up => ProcessState::Up,
+            ProcessStateName::Paused => ProcessState::Paused,
+            ProcessStateName::Down => ProcessState::Down,
         }
     }
 }
@@ -212,7 +214,7 @@ const fn default_times() -> u32 {
 
 impl Predicate {
     /// Returns the directly nested predicates.
-    pub fn parts(&self) -> &[Predicate] {
+    pub fn children(&self) -> &[Predicate] {
         match self {
             Predicate::All(parts) | Predicate::Any(parts) => parts,
             Predicate::Not(part) | Predicate::After(_, part) | Predicate::In(_, part) => {

@@ -114,7 +114,7 @@ fn add_layout(step: &Step, reader: &Reader<'_>, actors: &mut [Actor]) {
     for actor in actors {
         actor.seat = step.seat(&actor.id);
         if has_zones && let Some(node) = actor.node() {
-            actor.zone = Some(reader.world.places[node.index()].zone.clone());
+            actor.zone = Some(reader.world.locations[node.index()].zone.clone());
         }
         if let Some(name) = step.names.get(&actor.id) {
             actor.name.clone_from(name);

@@ -100,7 +100,7 @@ impl CourseLesson {
         steps.push(self.end_step());
 
         Lesson {
-            beats: steps,
+            steps,
             figures: vec![Payload::Lesson.encode(source)],
             title: self.title,
             goal: self.goal,

@@ -43,7 +43,7 @@ pub(crate) fn record(
     recorder.begin_moves();
 
     let mut scenes = vec![recorder.capture(&session, step, None)];
-    while session.position().moves < run.position().moves {
+    while session.position().steps < run.position().steps {
         let has_stepped = session.step();
         if !has_stepped {
             break;

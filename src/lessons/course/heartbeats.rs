@@ -117,14 +117,14 @@ pub(super) struct HeartbeatLog {
 
 /// Returns the view of the first node that watches `subject`.
 pub(super) fn detection(session: &Session, subject: Address) -> Option<Detection> {
-    match session.diagram_with_all_columns(&session.scene(), Some(subject))?.body {
+    match session.diagram_with_all_columns(&session.snapshot(), Some(subject))?.body {
         Body::Curve(curve) => curve.detector.filter(|detection| detection.subject == subject),
         _ => None,
     }
 }
 
 fn duration_line(id: &str, label: &str, span: Option<Span>) -> Line {
-    let text = span.map_or_default(durations::span);
+    let text = span.map_or_default(durations::format_duration);
     Line { values: DURATION, ..Line::new(id, label, Cell::plain(text), DURATION_WIDTH) }
 }
 
@@ -148,7 +148,7 @@ impl HeartbeatLog {
                 let is_false = timeline.state(record.at) != ProcessState::Down;
                 timeline.suspicions.push(SuspicionStart { at: record.at, is_false });
             }
-            EventKind::Life(state) if record.who == Some(subject) => {
+            EventKind::StateChanged(state) if record.who == Some(subject) => {
                 timeline.states.push((record.at, state));
             }
             _ => {}

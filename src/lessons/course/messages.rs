@@ -294,7 +294,7 @@ impl Messages {
             // Any other timeout entry gets no row, and nor does the result of an election.
             (_, EntryKind::Elected | EntryKind::Timeout) => return None,
             (
-                EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. },
+                EventKind::Delivered { detail, .. } | EventKind::Dropped { detail, .. },
                 EntryKind::Message(route),
             ) => {
                 self.mark_retry(&mut row, origin, route, detail);

@@ -36,7 +36,7 @@ impl Followed {
 
     /// Formats the time from the start of the request to a record.
     fn time_of(self, record: &Record) -> String {
-        durations::span(record.at.since(self.began))
+        durations::format_duration(record.at.since(self.began))
     }
 }
 
@@ -72,7 +72,7 @@ impl OneRequest {
         }
         let followed = self.followed?;
 
-        if let EventKind::Client(ClientReport::GaveUp { call, .. }) = record.what
+        if let EventKind::Client(ClientReport::Abandoned { call, .. }) = record.what
             && followed.matches(call.client, call.serial.into())
         {
             let client = actor_index(graph, actors, call.client)?;
@@ -91,7 +91,7 @@ impl OneRequest {
         actors: &[Actor],
         record: &Record,
     ) -> Option<Row> {
-        let (EventKind::Delivered { from, detail } | EventKind::Withheld { from, detail, .. }) =
+        let (EventKind::Delivered { from, detail } | EventKind::Dropped { from, detail, .. }) =
             record.what
         else {
             return None;

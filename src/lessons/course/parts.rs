@@ -173,7 +173,7 @@ impl<'a> Reader<'a> {
             session,
             tally,
             faults,
-            world: session.scene(),
+            world: session.snapshot(),
             values: ValueNames::of_run(session),
             body: OnceCell::new(),
         }
@@ -297,7 +297,7 @@ impl<'a> Reader<'a> {
 
     /// Reads the vote on a node's disk, of whatever term.
     fn vote(&self, node: Address) -> Option<Line> {
-        let epoch_word = self.session.scenario().protocol.entry().words.epoch;
+        let epoch_word = self.session.scenario().protocol.entry().terminology.epoch;
         let text = match self.storage_with_disk(node)?.vote {
             Some((candidate, term)) => format!("{candidate}, {epoch_word} {term}"),
             None => "none".to_owned(),
@@ -334,7 +334,7 @@ impl<'a> Reader<'a> {
     }
 
     fn node_line(&self, node: Address, part: &Part) -> Option<Line> {
-        let location = &self.world.places[node.index()];
+        let location = &self.world.locations[node.index()];
         match part {
             Part::Disk => self.disk(node),
             Part::Vote => self.vote(node),
@@ -354,7 +354,7 @@ impl<'a> Reader<'a> {
     /// Reads one of the parts that are blank while their node is down.
     fn volatile_line(&self, node: Address, part: &Part) -> Option<Line> {
         let status = &self.world.nodes[node.index()];
-        let words = &self.session.scenario().protocol.entry().words;
+        let words = &self.session.scenario().protocol.entry().terminology;
         let mut line = match part {
             Part::Role => {
                 Line::new("role", "", Cell::plain(words.role(status.status().role)), ROLE_WIDTH)
@@ -482,7 +482,7 @@ impl<'a> Reader<'a> {
                 let slowest = series::slowest(self.session, counts.since);
                 labelled(
                     "slowest",
-                    slowest.map_or_else(String::new, durations::span),
+                    slowest.map_or_else(String::new, durations::format_duration),
                     DURATION_WIDTH,
                 )
             }

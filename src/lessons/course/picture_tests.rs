@@ -170,7 +170,7 @@ fn the_traffic_of_instances_adds_up_and_only_the_broken_path_fails() {
         );
         let scene = &player.turn().picture().scenes[0];
         let rate = |id| number(&scene.value(id).expect(id)).expect("a rate");
-        let whole = Flow::of(player.session()).expect("it has services").ways[&(0, 1)].calls;
+        let whole = Flow::of(player.session()).expect("it has services").edges[&(0, 1)].calls;
         let sum = rate("users to api.1") + rate("users to api.2");
         assert!(whole > 20.0 && (sum - whole).abs() <= 1.0, "seed {seed}: {sum} of {whole}");
         let arrows = scene.rows.iter().flatten();
@@ -190,7 +190,7 @@ fn one_request_has_the_attempts_that_its_client_reports_and_no_others() {
     let player = with_services(r#"CrashStop(node: Node("db"))"#, step, r#""run 3s""#);
     let rows = player.turn().picture().scenes[0].rows.clone().expect("it is a sequence");
     let (session, end) = (player.session(), rows.last().expect("it has rows").at);
-    let Some(EventKind::Client(ClientReport::GaveUp { call, .. })) =
+    let Some(EventKind::Client(ClientReport::Abandoned { call, .. })) =
         session.record(end).map(|it| &it.what)
     else {
         panic!("the request fails: {rows:?}");

@@ -299,7 +299,7 @@ impl Player {
     fn record(&mut self, answer: Answer) {
         let Some(key) = self.beat().key() else { return };
         if !self.is_retrying {
-            self.progress.lesson = self.lesson.outline_hash();
+            self.progress.lesson_hash = self.lesson.outline_hash();
             // Save a task as right even after a wrong action. That action is an experiment, and no
             // reason to put the task up for review.
             let right = answer.right || self.beat().is_task();
@@ -352,7 +352,7 @@ impl Player {
 
     /// Goes to the next beat or to the end, unless the learner has yet to decide.
     pub fn next(&mut self) {
-        self.progress.lesson = self.lesson.outline_hash();
+        self.progress.lesson_hash = self.lesson.outline_hash();
         self.advance();
         if self.is_retrying {
             self.go_to_unanswered_question();

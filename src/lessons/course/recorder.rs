@@ -252,7 +252,7 @@ impl Recorder {
 
     /// Adds what heads each node's lifeline, and its lasting states over the rows.
     fn add_lifelines(&self, session: &Session, step: &Step, actors: &mut [Actor]) {
-        let world = session.scene();
+        let world = session.snapshot();
         let records = self.lifeline_records();
         // Draw no bar on the lifeline for being the leader. The heading already names the leader,
         // and the bar would compete with the bars of faults.

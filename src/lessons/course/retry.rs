@@ -38,7 +38,7 @@ fn untaught_terms(lesson: &str) -> BTreeSet<&'static str> {
 
 /// Returns whether a question or one of its options uses any of these terms.
 fn uses_any_term(step: &LessonStep, terms: &BTreeSet<&str>) -> bool {
-    let Some(asked) = step.asked() else { return false };
+    let Some(asked) = step.question() else { return false };
     let texts = asked.options.iter().map(BankChoice::text).chain([asked.question]);
     texts.flat_map(glossary::terms_used_in).any(|term| terms.contains(&*term.name))
 }
@@ -83,7 +83,7 @@ fn to_choice(option: &BankChoice) -> Choice {
 /// Turns a question of the bank into a `Beat`, which is one page of a lesson of the course. All but
 /// its last sentence become the introduction.
 fn to_beat(step: &LessonStep) -> Option<Beat> {
-    let asked = step.asked()?;
+    let asked = step.question()?;
     let last_sentence_start = asked.question.rfind(". ").map_or(0, |stop| stop + ". ".len());
     let (intro, text) = asked.question.split_at(last_sentence_start);
     Some(Beat::Ask {

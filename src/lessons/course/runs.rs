@@ -255,7 +255,9 @@ impl Run {
     /// Returns whether the run is already as the move would leave it.
     fn is_needless(&self, next_move: &Move) -> bool {
         match next_move {
-            Move::Switch(name, on) => self.session.scene().switches.contains(&(name.as_str(), *on)),
+            Move::Switch(name, on) => {
+                self.session.snapshot().switches.contains(&(name.as_str(), *on))
+            }
             Move::Heal(name) => self.injected_fault(name).is_some_and(|id| self.is_healed(id)),
             _ => false,
         }
@@ -317,7 +319,7 @@ impl Run {
 
     fn set_switch(&mut self, switch: String, on: bool) -> Checked {
         let known: Vec<&str> =
-            self.session.scene().switches.into_iter().map(|(name, _)| name).collect();
+            self.session.snapshot().switches.into_iter().map(|(name, _)| name).collect();
         if !known.contains(&switch.as_str()) {
             return Err(unknown_name_error(&[], &switch, "a switch of this run", known));
         }

@@ -229,9 +229,9 @@ impl Cursor {
         self.session.advance_to(target.min(self.until()), u64::MAX);
 
         // The events after the scenario's end use up the overtime.
-        let moves_before = self.session.position().moves;
+        let moves_before = self.session.position().steps;
         let has_arrived = self.session.advance_to(target, self.overtime);
-        let overtime_used = self.session.position().moves - moves_before;
+        let overtime_used = self.session.position().steps - moves_before;
         self.overtime = self.overtime.saturating_sub(overtime_used);
         has_arrived
     }
@@ -280,7 +280,7 @@ impl Cursor {
     pub fn effect(&self, subject: &Subject) -> Option<String> {
         let (Subject::Fault(id) | Subject::Line(Sentence::Heal(id))) = subject else { return None };
         let (fault, _) = self.session.faults().into_iter().find(|(fault, _)| fault.id == *id)?;
-        Some(fault_descriptions::broke(&self.session, &fault))
+        Some(fault_descriptions::describe_effect(&self.session, &fault))
     }
 
     fn finish_action(

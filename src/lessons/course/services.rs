@@ -44,7 +44,7 @@ pub(super) fn instances(graph: &ServiceGraph, name: &str) -> Vec<Address> {
 
 /// Lists every name that `instances` knows.
 pub(super) fn names(graph: &ServiceGraph) -> Vec<String> {
-    let replicated = graph.parts.iter().filter(|service| service.copies().count() > 1);
+    let replicated = graph.services.iter().filter(|service| service.instances().count() > 1);
     let service_names = replicated.map(|service| service.name.clone());
     let instance_names = graph.members().map(|(_, name)| name);
     service_names.chain(instance_names).collect()
@@ -91,7 +91,7 @@ impl Graph<'_> {
     fn queue_lines(&self, addresses: &[Address]) -> Vec<Line> {
         let mut queued = 0;
         let mut capacity = 0;
-        for utilisation in addresses.iter().filter_map(|member| self.session.pressure(*member)) {
+        for utilisation in addresses.iter().filter_map(|member| self.session.utilisation(*member)) {
             let (member_queued, member_capacity) = utilisation.queue;
             queued += member_queued;
             capacity += member_capacity;
@@ -122,7 +122,7 @@ impl Graph<'_> {
     }
 
     fn lines(&self, addresses: &[Address], part: &Part) -> Option<Vec<Line>> {
-        let service = self.flow.part(*addresses.first()?)?;
+        let service = self.flow.service_of(*addresses.first()?)?;
         // Only a group of clients has requests, and only a service has a queue and a health check.
         match (part, self.flow.requests.get(&service)) {
             (Part::Served, Some(requests)) => Some(vec![served_line(requests)]),
@@ -153,7 +153,7 @@ impl Traffic {
     pub fn observe(&mut self, session: &Session, record: &Record) {
         self.meter.observe(|address| Some(meter_index(address)), record);
 
-        let (EventKind::Delivered { from, .. } | EventKind::Withheld { from, .. }) = record.what
+        let (EventKind::Delivered { from, .. } | EventKind::Dropped { from, .. }) = record.what
         else {
             return;
         };

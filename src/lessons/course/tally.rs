@@ -89,11 +89,11 @@ impl Tally {
                 self.suspicions.remove(&Suspicion { observer: who, suspect });
             }
             // A node forgets its suspicions when it crashes.
-            EventKind::Life(ProcessState::Down) => {
+            EventKind::StateChanged(ProcessState::Down) => {
                 self.suspicions.retain(|suspicion| suspicion.observer != who);
             }
             // A node has become the leader or the primary.
-            EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
+            EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_leader_or_primary() => {
                 self.leader = Some(who);
                 self.counts.elections += 1;
             }
@@ -130,11 +130,11 @@ impl Tally {
             ClientReport::Returned { call, outcome, .. } => {
                 self.end_request(call, RequestState::Answered(outcome));
             }
-            ClientReport::GaveUp { call, .. } => self.end_request(call, RequestState::TimedOut),
-            ClientReport::Judged { node, healthy: true, .. } => {
+            ClientReport::Abandoned { call, .. } => self.end_request(call, RequestState::TimedOut),
+            ClientReport::HealthChanged { node, healthy: true, .. } => {
                 self.unhealthy.remove(&node);
             }
-            ClientReport::Judged { node, .. } => {
+            ClientReport::HealthChanged { node, .. } => {
                 let is_new_alarm = self.unhealthy.insert(node);
                 self.counts.alarms += u64::from(is_new_alarm);
             }

@@ -173,7 +173,7 @@ fn every_exercise_is_offered_once_its_terms_are_taught() {
         let is_early = |it: &&str| later.concat().contains(it) && !known.concat().contains(it);
         for exercise in course_lesson.exercises.iter().map(String::as_str).chain([TASKS[index]]) {
             let lesson = find(exercise).expect("it is built in").expect("it is valid");
-            let Some(LessonStep::End(end)) = lesson.beats.last() else { panic!("{exercise}") };
+            let Some(LessonStep::End(end)) = lesson.steps.last() else { panic!("{exercise}") };
             let early: Vec<_> =
                 end.terms.iter().filter_map(|it| name(it)).filter(is_early).collect();
             assert!(early.is_empty(), "{exercise} after {}: {early:?}", course_lesson.title);
@@ -484,7 +484,7 @@ fn the_shop_recovers_with_two_attempts_and_not_with_three() {
         let (mut run, fault) = (Session::new(scenario, seed), lesson.faults["sale"].clone());
         run.apply(RunCommand::Inject { fault, heal_after: Some(Span::secs(2)) });
         run.advance_to(Instant::ZERO + Span::secs(60), u64::MAX);
-        run.pressure(Address::Node(1)).expect("it is the shop").queue.0
+        run.utilisation(Address::Node(1)).expect("it is the shop").queue.0
     };
     for seed in 1..=3 {
         let [two, three] = [2, 3].map(|attempts| queue(attempts, seed));

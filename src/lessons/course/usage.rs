@@ -26,7 +26,7 @@ use super::runs::Run;
 use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
-use crate::lab::scenario::build_simulation::judged;
+use crate::lab::scenario::build_simulation::checked_properties;
 use crate::lab::scenario::script::validate::check_member;
 use crate::lab::scenario::validate::{Checked, require};
 use crate::lessons::course::markup::Phrase;
@@ -289,7 +289,7 @@ impl Seen {
         for address in step.cast.iter().flat_map(Member::addresses) {
             self.members.push(Check { subject: address, result: check_member(scenario, address) });
         }
-        self.properties.extend(judged(scenario));
+        self.properties.extend(checked_properties(scenario));
         self.headings.extend(run.recorder.headings(&run.session));
     }
 

@@ -97,7 +97,7 @@ fn check_services(names: &[String], scenario: &Scenario) -> Checked {
 fn check_clients(name: &String, scenario: &Scenario) -> Checked {
     check_services(std::slice::from_ref(name), scenario)?;
     let graph = scenario.service_graph();
-    let groups = graph.iter().flat_map(|graph| &graph.parts).filter(|part| part.is_outside());
+    let groups = graph.iter().flat_map(|graph| &graph.services).filter(|part| part.is_outside());
     check_names([name], "a group of clients", groups.map(|group| group.name.as_str()).collect())
 }
 

@@ -45,7 +45,7 @@ impl Vocabulary {
     pub fn new(session: &Session, faults: Vec<String>) -> Vocabulary {
         let scenario = session.scenario();
         let places = locations_and_versions(scenario);
-        let words = &scenario.protocol.entry().words;
+        let words = &scenario.protocol.entry().terminology;
         Vocabulary {
             nodes: scenario.nodes,
             roles: session.facts().roles.iter().map(|role| words.role(*role).to_owned()).collect(),

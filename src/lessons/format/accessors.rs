@@ -2,8 +2,6 @@
 
 use super::side_runs::{Compare, Scene};
 use super::{Choice, Key, Lesson, LessonStep, Question};
-#[doc(hidden)]
-pub use crate::compat::types::lessons_format_accessors::*;
 use crate::faults::Target;
 use crate::lab::{RunCommand, Scenario};
 use crate::lessons::conditions::predicate::Predicate;
@@ -31,7 +29,7 @@ impl Lesson {
 
     /// Returns the lesson's steps, in order.
     pub(crate) fn steps(&self) -> &[LessonStep] {
-        &self.beats
+        &self.steps
     }
 
     /// If the step at index `at` asks for a prediction, returns the index of the `Explain` step
@@ -79,7 +77,7 @@ impl LessonStep {
     }
 
     /// Returns the on-screen label for this kind of lesson step, such as `predict`.
-    pub const fn word(&self) -> &'static str {
+    pub const fn label(&self) -> &'static str {
         match self {
             LessonStep::Say(_) => "read",
             LessonStep::Predict(_) => "predict",
@@ -127,7 +125,7 @@ impl LessonStep {
 
     /// Returns whether the step has a right answer that counts towards the score.
     pub(crate) fn is_question(&self) -> bool {
-        self.asked().is_some() || matches!(self, LessonStep::Label(_) | LessonStep::Classify(_))
+        self.question().is_some() || matches!(self, LessonStep::Label(_) | LessonStep::Classify(_))
     }
 
     /// Returns the question's introductory text for spaced review, where it is asked without the
@@ -149,7 +147,7 @@ impl LessonStep {
     }
 
     /// Returns the step's multiple-choice question, if it has one.
-    pub fn asked(&self) -> Option<QuestionRef<'_>> {
+    pub fn question(&self) -> Option<QuestionRef<'_>> {
         match self {
             LessonStep::Predict(question) | LessonStep::Quiz(question) => Some(question.asked()),
             LessonStep::Compare(compare) => compare.asked(),
@@ -236,9 +234,9 @@ impl Key {
         // The selected node replaces the fault's target, unless the lesson aimed the fault at a
         // group of nodes.
         let default_target =
-            self.does.target().filter(|target| !matches!(target, Target::Nodes(_)));
+            self.fault.target().filter(|target| !matches!(target, Target::Nodes(_)));
         // `aimed` visits each target of the fault, and replaces it if the closure returns `Some`.
-        let fault = self.does.clone().aimed(|target: &Target| {
+        let fault = self.fault.clone().with_resolved_targets(|target: &Target| {
             if Some(target) == default_target { selected.cloned() } else { None }
         });
         RunCommand::Inject { fault, heal_after: self.lasts }

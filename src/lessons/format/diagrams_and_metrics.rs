@@ -3,9 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::LessonStep;
-#[doc(hidden)]
-pub use crate::compat::types::lessons_format_diagrams_and_metrics::*;
-use crate::lessons::conditions::predicate::{Predicate, Who};
+use crate::lessons::conditions::predicate::{NodeRef, Predicate};
 
 /// The diagram that is shown during a lesson step.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,7 +69,7 @@ pub enum Measure {
     /// Number of nodes that have not crashed.
     Running,
     /// The length of a node's queue.
-    Queue(Who),
+    Queue(NodeRef),
     /// A custom counter of the events that match a predicate. The string is the counter's label.
     Count(String, Predicate),
     /// A custom counter of the ongoing violations of a property. The fields are the counter's label
@@ -132,5 +130,5 @@ pub enum LiveData {
         since: String,
     },
     /// The number of requests waiting in a node's queue.
-    Queue(Who),
+    Queue(NodeRef),
 }

@@ -1,7 +1,7 @@
 //! Lists the texts of a lesson and splits them into words.
 //!
 //! A *path* locates a text in the lesson file, for error messages. Each `Step` of a path is a field
-//! name or a list index: `[Field("beats"), Item(2), Field("text")]` is the text of the third lesson
+//! name or a list index: `[Field("steps"), Item(2), Field("text")]` is the text of the third lesson
 //! step.
 
 use super::text_placeholders::{Piece, pieces};
@@ -15,7 +15,7 @@ pub(crate) fn texts(lesson: &Lesson) -> Vec<(Vec<Step>, &str)> {
     let mut texts = vec![(vec![Field("goal")], lesson.goal.as_str())];
     for (index, step) in lesson.steps().iter().enumerate() {
         for (mut path, text) in step_texts(step) {
-            path.splice(0..0, [Field("beats"), Item(index)]);
+            path.splice(0..0, [Field("steps"), Item(index)]);
             texts.push((path, text));
         }
     }
@@ -39,11 +39,11 @@ fn step_texts(step: &LessonStep) -> Vec<(Vec<Step>, &str)> {
         texts.push((vec![Field("context")], intro));
     }
     for (index, probe) in step.probes().iter().enumerate() {
-        texts.push((vec![Field("probes"), Item(index), Field("tries")], probe.tries.as_str()));
+        texts.push((vec![Field("probes"), Item(index), Field("tries")], probe.label.as_str()));
         texts.push((vec![Field("probes"), Item(index), Field("text")], probe.text.as_str()));
     }
 
-    let Some(question) = step.asked() else { return texts };
+    let Some(question) = step.question() else { return texts };
     texts.push((vec![Field("question")], question.question));
     for (index, choice) in question.options.iter().enumerate() {
         let fields = [("text", choice.text()), ("reply", choice.reply()), ("why", choice.why())];

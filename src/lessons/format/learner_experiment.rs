@@ -14,7 +14,8 @@ pub const PROBES_MAX: usize = 4;
 #[serde(deny_unknown_fields)]
 pub struct Probe {
     /// Description of the experiment, such as `Wait three more seconds`.
-    pub tries: String,
+    #[serde(rename = "tries")]
+    pub label: String,
     /// A scenario override for this experiment, in `--set` syntax. It applies from the start of the
     /// run.
     #[serde(default, skip_serializing_if = "Option::is_none")]

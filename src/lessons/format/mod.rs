@@ -15,7 +15,7 @@ use learner_experiment::Probe;
 use serde::{Deserialize, Serialize};
 use side_runs::{Compare, Scene};
 
-use super::conditions::predicate::{Predicate, Who};
+use super::conditions::predicate::{NodeRef, Predicate};
 use crate::faults::FaultSpec;
 pub use crate::incidents::scenario_reference::ScenarioRef;
 use crate::sim::{FaultId, Span};
@@ -43,8 +43,8 @@ pub struct Lesson {
     #[serde(default, skip_serializing_if = "is_zero")]
     pub starts: Span,
     /// The lesson's steps, in order.
-    #[serde(rename(deserialize = "steps"), alias = "beats")]
-    pub beats: Vec<LessonStep>,
+    #[serde(alias = "beats")]
+    pub steps: Vec<LessonStep>,
     /// The version of the file format: 1 if absent, or 2. In version 2, the linter reports
     /// unverified node names or numbers as errors instead of warnings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -203,7 +203,7 @@ pub struct Task {
     pub from: Option<String>,
     /// The node that is selected when the task starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub select: Option<Who>,
+    pub select: Option<NodeRef>,
     /// Fault-injection key bindings that override the default ones during this task.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keys: Vec<Key>,
@@ -234,7 +234,8 @@ pub struct Key {
     /// variant, such as `4s`. The letter is omitted if the class has only one variant.
     pub key: String,
     /// The fault to inject. The selected node replaces its target, unless the target is a group.
-    pub does: FaultSpec,
+    #[serde(rename = "does")]
+    pub fault: FaultSpec,
     /// Delay until the fault heals automatically. `None` uses the default for this class of fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lasts: Option<Span>,
@@ -309,7 +310,7 @@ impl Tag {
     pub const ALL: [Tag; 3] = [Tag::Fault, Tag::Error, Tag::Failure];
 
     /// Returns `fault`, `error` or `failure`.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Tag::Fault => "fault",
             Tag::Error => "error",

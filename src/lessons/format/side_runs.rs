@@ -7,7 +7,7 @@ use super::diagrams_and_metrics::{Measure, Picture};
 use super::{Choice, Lesson, Move, ScenarioRef};
 use crate::lab::scenario::PlannedFault;
 use crate::lab::{Scenario, Session};
-use crate::lessons::conditions::predicate::{Predicate, Who};
+use crate::lessons::conditions::predicate::{NodeRef, Predicate};
 use crate::sim::{Instant, Span};
 
 /// A comparison of two to five runs that start from the same instant and advance in lockstep, each
@@ -28,7 +28,7 @@ pub struct Compare {
     /// A node to hide from the learner and leave out of the comparison. If set, the runs' names are
     /// also hidden until the question is answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub hide: Option<Who>,
+    pub hide: Option<NodeRef>,
     /// The stop condition. The runs stop as soon as this predicate holds in any of them. The
     /// special predicate `Parts` stops them at the last event before they diverge.
     pub until: Predicate,
@@ -95,7 +95,7 @@ pub struct Scene {
     /// A node that is hidden until the question is answered, so the learner sees only what the
     /// other nodes can know.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub hide: Option<Who>,
+    pub hide: Option<NodeRef>,
 }
 
 const fn default_time_limit() -> Span {

@@ -114,9 +114,9 @@ pub fn field(name: &str) -> Option<Field> {
 
 /// The values from which placeholders are filled.
 #[derive(Clone, Copy, Debug)]
-pub struct Filling<'a> {
+pub struct PlaceholderValues<'a> {
     /// The events that lesson steps have recorded, keyed by the name that placeholders use.
-    pub marks: &'a NamedEvents,
+    pub named_events: &'a NamedEvents,
     /// The event that confirms or refutes the learner's answer. Placeholders such as `{seen.time}`
     /// refer to this event.
     pub seen: Option<&'a Match>,
@@ -127,7 +127,7 @@ pub struct Filling<'a> {
 /// Substituted for a placeholder whose event is not in the run.
 pub const NOTHING: &str = "(not in this run)";
 
-impl Filling<'_> {
+impl PlaceholderValues<'_> {
     /// Fills a template's placeholders. Also returns those that could not be filled, which are
     /// replaced by `NOTHING`.
     pub fn fill(&self, text: &str) -> (String, Vec<String>) {
@@ -156,14 +156,14 @@ impl Filling<'_> {
         if name == RUN {
             return self.setting(field_name);
         }
-        let event = if name == SEEN { self.seen? } else { self.marks.get(name)? };
+        let event = if name == SEEN { self.seen? } else { self.named_events.get(name)? };
         if let Some(earlier_name) = field_name.strip_prefix(SINCE) {
-            let earlier = self.marks.get(earlier_name)?;
+            let earlier = self.named_events.get(earlier_name)?;
             return Some(span(event.at.since(earlier.at)));
         }
         Some(match field(field_name)? {
             Field::Time => instant(event.at),
-            Field::Who => event.who?.to_string(),
+            Field::Who => event.node?.to_string(),
             Field::Term => event.term?.to_string(),
             Field::Text => event.text.clone(),
             Field::Event => event.record.to_string(),

@@ -6,8 +6,6 @@
 
 use std::ops::ControlFlow;
 
-#[doc(hidden)]
-pub use crate::compat::types::lessons_lint_autoplay::*;
 use itertools::Itertools;
 
 use crate::lab::Session;
@@ -45,8 +43,8 @@ pub struct Choices {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlaybackProblem {
     /// Index of the lesson step at which the problem occurred.
-    pub beat: usize,
-    pub what: TroubleKind,
+    pub step: usize,
+    pub message: TroubleKind,
 }
 
 /// A way in which a run can fail to match its lesson.
@@ -72,9 +70,9 @@ pub struct Transcript {
     /// Every page of the lesson, as it appeared just before the playthrough moved on from it.
     pub pages: Vec<Page>,
     /// The problems found while playing the lesson.
-    pub troubles: Vec<PlaybackProblem>,
+    pub problems: Vec<PlaybackProblem>,
     /// Whether the lesson reached its end.
-    pub over: bool,
+    pub is_finished: bool,
     /// The learner progress that this playthrough would save.
     pub progress: LessonProgress,
     /// Position of the simulation when the playthrough ended.
@@ -97,7 +95,7 @@ pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
 
     let Autoplayer { tutor, session, transcript, .. } = player;
     Transcript {
-        over: tutor.is_over(),
+        is_finished: tutor.is_over(),
         progress: tutor.progress(&session),
         end: Start::of(&session),
         digest: session.digest(),
@@ -150,7 +148,7 @@ impl Autoplayer {
         match &step {
             LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => {}
             LessonStep::Predict(_) | LessonStep::Quiz(_) | LessonStep::Compare(_) => {
-                self.play_question(step.asked());
+                self.play_question(step.question());
             }
             LessonStep::Label(_) | LessonStep::Classify(_) | LessonStep::Choose(_)
                 if self.tutor.is_missed() =>
@@ -266,7 +264,7 @@ impl Autoplayer {
     }
 
     fn report(&mut self, kind: TroubleKind) {
-        self.transcript.troubles.push(PlaybackProblem { beat: self.step_index, what: kind });
+        self.transcript.problems.push(PlaybackProblem { step: self.step_index, message: kind });
     }
 }
 

@@ -95,7 +95,7 @@ impl Facts {
     }
 
     fn observe_run(&mut self, tutor: &Tutor, session: &Session) {
-        let snapshot = session.scene();
+        let snapshot = session.snapshot();
         self.node_count = self.node_count.max(snapshot.nodes.len());
         self.sizes.observe(session.scenario());
         self.members.extend((1..=snapshot.clients).map(Address::Client));
@@ -105,7 +105,7 @@ impl Facts {
             let status = node.status();
             self.members.insert(node.address);
             self.epochs.insert(status.epoch);
-            if status.role.leads() {
+            if status.role.is_leading() {
                 self.leaders.insert(node.address);
             }
             if node.is_crashed() {
@@ -152,7 +152,7 @@ pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (path, text) in texts(lesson) {
         // A text outside the steps, such as the lesson's goal, has no run to check against.
-        let &[Field("beats"), Item(step_index), ref path_in_step @ ..] = &path[..] else {
+        let &[Field("steps"), Item(step_index), ref path_in_step @ ..] = &path[..] else {
             continue;
         };
         let step = &lesson.steps()[step_index];
@@ -186,7 +186,7 @@ fn is_wrong_option(step: &LessonStep, path: &[Step]) -> bool {
     let [Field("options"), Item(index), Field("text")] = path else {
         return false;
     };
-    step.asked().is_some_and(|asked| matches!(asked.options[*index], Choice::Wrong { .. }))
+    step.question().is_some_and(|asked| matches!(asked.options[*index], Choice::Wrong { .. }))
 }
 
 /// A word of the text that the run contradicts.

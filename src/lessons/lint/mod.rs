@@ -4,7 +4,7 @@
 //! solution. Every event that feedback refers to must occur in the run.
 //!
 //! A problem's position is a path of field names and list indices (`Step`s), such as
-//! `[Field("beats"), Item(2), Field("goal")]`. *Beat* is the file format's word for a lesson step.
+//! `[Field("steps"), Item(2), Field("goal")]`.
 
 pub mod autoplay;
 mod cluster_claims;
@@ -89,11 +89,11 @@ fn word_counts(lesson: &Lesson) -> Vec<WordCount> {
         if let LessonStep::Compare(compare) = step {
             words += compare.question.as_deref().map_or(0, count_words);
         }
-        if let Some(question) = step.asked() {
+        if let Some(question) = step.question() {
             words +=
                 question.options.iter().map(|choice| count_words(choice.text())).sum::<usize>();
         }
-        words += step.probes().iter().map(|probe| count_words(&probe.tries)).sum::<usize>();
+        words += step.probes().iter().map(|probe| count_words(&probe.label)).sum::<usize>();
         counts.push(WordCount { path: path_in_step(index, &[Field(field)]), words });
     }
     counts
@@ -128,7 +128,7 @@ fn solution_count(step: &LessonStep) -> usize {
 fn wrong_answer_count(step: &LessonStep) -> usize {
     match step {
         LessonStep::Label(_) => Tag::ALL.len() - 1,
-        _ => step.asked().map_or(0, |question| question.options.len() - 1),
+        _ => step.question().map_or(0, |question| question.options.len() - 1),
     }
 }
 
@@ -137,7 +137,7 @@ fn check_playthroughs(lesson: &Lesson, problems: &mut Vec<Problem>) {
     let mut playthroughs = every_way(lesson);
     playthroughs.retain(|choices| choices.answers == Answers::Right);
     for choices in playthroughs {
-        for trouble in &play(lesson, choices).troubles {
+        for trouble in &play(lesson, choices).problems {
             let problem = to_problem(lesson, choices, trouble);
             // Several playthroughs may fail at the same place. Report only the first.
             if !problems.iter().any(|known| known.path == problem.path) {
@@ -149,10 +149,10 @@ fn check_playthroughs(lesson: &Lesson, problems: &mut Vec<Problem>) {
 
 /// Turns a problem of a playthrough into an error at the responsible field of the lesson file.
 fn to_problem(lesson: &Lesson, choices: Choices, problem: &PlaybackProblem) -> Problem {
-    let step_index = problem.beat;
+    let step_index = problem.step;
     let field = |name| path_in_step(step_index, &[Field(name)]);
     let solution = choices.solution + 1;
-    match (&problem.what, &lesson.steps()[step_index]) {
+    match (&problem.message, &lesson.steps()[step_index]) {
         (TroubleKind::DoneBefore, LessonStep::Do(task)) => {
             let message = format!("the goal is already met when the task begins: {}", task.goal);
             Problem::at(&field("goal"), message, "a goal that does not hold yet")
@@ -220,10 +220,10 @@ fn path_of_missing_event(lesson: &Lesson, step_index: usize, missing: &str) -> O
 /// Locates the predicate of the experiment or answer option whose event is `missing`.
 fn path_in_question(lesson: &Lesson, step_index: usize, missing: &str) -> Option<Vec<Step>> {
     let step = &lesson.steps()[step_index];
-    let options = step.asked()?.options;
+    let options = step.question()?.options;
     let is_missing = |description: &str| missing == missing_event_label(description);
 
-    if let Some(index) = step.probes().iter().position(|probe| is_missing(&probe.tries)) {
+    if let Some(index) = step.probes().iter().position(|probe| is_missing(&probe.label)) {
         return Some(path_in_step(step_index, &[Field("probes"), Item(index), Field("finds")]));
     }
     let index = options.iter().position(|choice| is_missing(choice.text()))?;
@@ -233,5 +233,5 @@ fn path_in_question(lesson: &Lesson, step_index: usize, missing: &str) -> Option
 
 /// Returns the path in the lesson file of a value inside a step.
 fn path_in_step(step_index: usize, inner: &[Step]) -> Vec<Step> {
-    [&[Field("beats"), Item(step_index)], inner].concat()
+    [&[Field("steps"), Item(step_index)], inner].concat()
 }

@@ -46,7 +46,7 @@ fn visit_alternative_pages(
     let step = tutor.current_step().clone();
     while tutor.step(&mut session, Input::Hint).is_ok() {}
     // A comparison asks its question only once its runs have stopped.
-    if tutor.is_comparison_running() && step.asked().is_some() {
+    if tutor.is_comparison_running() && step.question().is_some() {
         let _ = tutor.step(&mut session, Input::Skip);
     }
     for probe in 0..step.probes().len() {
@@ -57,7 +57,8 @@ fn visit_alternative_pages(
     visit_prediction_feedback(&tutor, &session, visit);
     if step.is_question() {
         // A question without options of its own offers fault, error and failure (`Tag`).
-        let option_count = step.asked().map_or(Tag::ALL.len(), |question| question.options.len());
+        let option_count =
+            step.question().map_or(Tag::ALL.len(), |question| question.options.len());
         for option in 0..option_count {
             visit_answer_pages(tutor.clone(), session.clone(), option, visit);
         }

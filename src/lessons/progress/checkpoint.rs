@@ -11,7 +11,8 @@ use crate::sim::{EventId, Instant, Span};
 #[serde(deny_unknown_fields)]
 pub struct Start {
     /// Number of simulation steps executed.
-    pub moves: u64,
+    #[serde(rename = "moves")]
+    pub steps: u64,
     /// Virtual time, in microseconds.
     pub at_us: u64,
     /// ID of the next trace record.
@@ -22,7 +23,7 @@ impl Start {
     /// Captures the current position of `session`.
     pub fn of(session: &Session) -> Start {
         Start {
-            moves: session.position().moves,
+            steps: session.position().steps,
             at_us: session.clock().0,
             record: session.next_record().0,
         }
@@ -40,7 +41,7 @@ impl Start {
 }
 
 /// A user command and its time in microseconds.
-pub type Done = (u64, RunCommand);
+pub type TimedCommand = (u64, RunCommand);
 
 /// The record of a finished lesson step: its user commands and the run's final position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,7 +49,8 @@ pub type Done = (u64, RunCommand);
 pub struct Step {
     /// The user commands issued during the lesson step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub acts: Vec<Done>,
+    #[serde(rename = "acts")]
+    pub commands: Vec<TimedCommand>,
     /// Position of the simulation at the end of the lesson step.
     pub end: Start,
 }
@@ -59,18 +61,18 @@ impl Step {
     pub fn of(start: &Session, session: &Session) -> Step {
         let issued = session.commands().iter().filter(|(at, _)| *at > start.clock());
         let commands = issued.map(|(at, command)| (at.0, command.clone())).collect();
-        Step { acts: commands, end: Start::of(session) }
+        Step { commands, end: Start::of(session) }
     }
 
     /// Replays the lesson step's user commands on `session`, and advances it to where the step
     /// ended.
     pub fn again(&self, session: &mut Session) {
-        go_on(session, &self.acts, self.end);
+        go_on(session, &self.commands, self.end);
     }
 }
 
 /// Advances `session` to `end`, applying the user commands up to that time.
-pub fn go_on(session: &mut Session, commands: &[Done], end: Start) {
+pub fn go_on(session: &mut Session, commands: &[TimedCommand], end: Start) {
     for (at, command) in commands.iter().filter(|(at, _)| *at <= end.at_us) {
         // `Session::apply` schedules a command 1 µs after the current time. Stop 1 µs before `at`,
         // so that the command takes effect exactly at `at`.
@@ -79,7 +81,7 @@ pub fn go_on(session: &mut Session, commands: &[Done], end: Start) {
     }
     // Execute as many simulation steps as the saved run had. Its clock may have advanced beyond the
     // last of them, so then catch up with the clock too.
-    while session.position().moves < end.moves && session.step() {}
+    while session.position().steps < end.steps && session.step() {}
     if session.clock() < end.at() {
         session.advance_to(end.at(), u64::MAX);
     }

@@ -10,18 +10,15 @@ pub mod review_schedule;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use checkpoint::{Done, Start, Step};
+use checkpoint::{Start, Step, TimedCommand};
 use itertools::Itertools;
 use review_schedule::Due;
 use serde::{Deserialize, Serialize};
 
 use super::conditions::Match;
-#[doc(hidden)]
-pub use crate::compat::types::lessons_progress::*;
 use crate::sim::{Address, EventId, Instant, Span};
 
-/// The newest supported version of the progress file format. Progress that uses no version 2 fields
-/// is written as version 1, so that older releases can still read it.
+/// The version of the progress file format. Version 1 has only some of its fields.
 pub const VERSION: u32 = 2;
 /// Maximum size of a progress file, in bytes. This program never writes a larger one.
 pub const BYTES_MAX: usize = 8 << 20;
@@ -39,7 +36,7 @@ pub struct Progress {
 
 impl Default for Progress {
     fn default() -> Progress {
-        Progress { version: 1, lessons: BTreeMap::new() }
+        Progress { version: VERSION, lessons: BTreeMap::new() }
     }
 }
 
@@ -49,7 +46,8 @@ impl Default for Progress {
 pub struct LessonProgress {
     /// Hash of the lesson's content when this progress was saved. If the lesson has changed since,
     /// resuming must play it again up to the saved step.
-    pub lesson: u64,
+    #[serde(rename = "lesson")]
+    pub lesson_hash: u64,
     /// The highest number of lesson steps that the learner has finished in any attempt.
     pub reached: usize,
     /// Number of times that the learner reached the end of the lesson, passing or not.
@@ -57,7 +55,8 @@ pub struct LessonProgress {
     /// The learner's first answer to each question, by step name.
     pub answers: BTreeMap<String, Answer>,
     /// Where to resume, or `None` if the lesson was completed.
-    pub place: Option<ResumePoint>,
+    #[serde(rename = "place")]
+    pub resume_point: Option<ResumePoint>,
     /// When each question is due for review, by step name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub due: BTreeMap<String, Due>,
@@ -88,10 +87,11 @@ pub struct ResumePoint {
     /// which the lesson resumes.
     pub starts: Vec<Start>,
     /// The user commands from all lesson steps before the resume point.
-    pub acts: Vec<Done>,
+    #[serde(rename = "acts")]
+    pub commands: Vec<TimedCommand>,
     /// The events that lesson steps have recorded so far, keyed by the name that later steps use
     /// for them.
-    pub marks: BTreeMap<String, KeptMatch>,
+    pub named_events: BTreeMap<String, SavedMatch>,
     /// The user commands and final simulation position of each finished lesson step. It is used
     /// instead of `acts` if any step rewound the run, because a single list of commands cannot
     /// express a rewind.
@@ -106,16 +106,16 @@ impl ResumePoint {
     pub(super) fn new(
         starts: Vec<Start>,
         steps: Vec<Step>,
-        marks: BTreeMap<String, KeptMatch>,
+        named_events: BTreeMap<String, SavedMatch>,
     ) -> ResumePoint {
         // The run was never rewound if each step ended exactly where the next one started.
         let next_starts = starts.iter().skip(1);
         let is_continuous = steps.iter().zip(next_starts).all(|(step, next)| step.end == *next);
         if is_continuous {
-            let commands = steps.into_iter().flat_map(|step| step.acts).collect();
-            return ResumePoint { starts, acts: commands, marks, steps: Vec::new() };
+            let commands = steps.into_iter().flat_map(|step| step.commands).collect();
+            return ResumePoint { starts, commands, named_events, steps: Vec::new() };
         }
-        ResumePoint { starts, acts: Vec::new(), marks, steps }
+        ResumePoint { starts, commands: Vec::new(), named_events, steps }
     }
 
     /// Returns the user commands and final simulation position of each finished lesson step.
@@ -126,8 +126,9 @@ impl ResumePoint {
         // Split the flat list of commands at the times at which the steps started.
         let mut steps = Vec::new();
         for (start, end) in self.starts.iter().tuple_windows() {
-            let commands = self.acts.iter().filter(|(at, _)| *at > start.at_us && *at <= end.at_us);
-            steps.push(Step { acts: commands.cloned().collect(), end: *end });
+            let commands =
+                self.commands.iter().filter(|(at, _)| *at > start.at_us && *at <= end.at_us);
+            steps.push(Step { commands: commands.cloned().collect(), end: *end });
         }
         steps
     }
@@ -137,7 +138,8 @@ impl ResumePoint {
 /// to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct KeptMatch {
+#[serde(rename = "KeptMatch")]
+pub struct SavedMatch {
     record: u32,
     at_us: u64,
     who: Option<Address>,
@@ -158,19 +160,19 @@ const fn is_default_count(count: &u32) -> bool {
     *count == 1
 }
 
-impl From<&Match> for KeptMatch {
-    fn from(found: &Match) -> KeptMatch {
-        let Match { record, at, who, term, text, took, count } = found.clone();
+impl From<&Match> for SavedMatch {
+    fn from(found: &Match) -> SavedMatch {
+        let Match { record, at, node: who, term, text, took, count } = found.clone();
         let took_us = took.map(|took| took.0);
-        KeptMatch { record: record.0, at_us: at.0, who, term, text, took_us, count }
+        SavedMatch { record: record.0, at_us: at.0, who, term, text, took_us, count }
     }
 }
 
-impl From<KeptMatch> for Match {
-    fn from(saved: KeptMatch) -> Match {
-        let KeptMatch { record, at_us, who, term, text, took_us, count } = saved;
+impl From<SavedMatch> for Match {
+    fn from(saved: SavedMatch) -> Match {
+        let SavedMatch { record, at_us, who, term, text, took_us, count } = saved;
         let took = took_us.map(Span);
-        Match { record: EventId(record), at: Instant(at_us), who, term, text, took, count }
+        Match { record: EventId(record), at: Instant(at_us), node: who, term, text, took, count }
     }
 }
 
@@ -242,15 +244,13 @@ impl Progress {
         if version > VERSION {
             return Err(Damage::Newer(version));
         }
-        serde_json::from_str(text).map_err(|error| parse_error(&error))
+        let stored: Progress = serde_json::from_str(text).map_err(|error| parse_error(&error))?;
+        Ok(Progress { version: VERSION, ..stored })
     }
 
     /// Serializes the progress as JSON.
     pub fn write(&self) -> String {
-        let needs_version_2 = self.lessons.values().any(LessonProgress::needs_version_2);
-        let version = if needs_version_2 { VERSION } else { self.version };
-        let written = Progress { version, lessons: self.lessons.clone() };
-        serde_json::to_string_pretty(&written).expect("plain data with names for keys")
+        serde_json::to_string_pretty(self).expect("plain data with names for keys")
     }
 
     /// Merges in `other` without losing finished steps or answers. If both have an answer to a
@@ -267,17 +267,6 @@ impl Progress {
 }
 
 impl LessonProgress {
-    /// Returns whether this progress uses fields that format version 1 lacks.
-    fn needs_version_2(&self) -> bool {
-        if !self.due.is_empty() {
-            return true;
-        }
-        let Some(resume_point) = &self.place else { return false };
-        let mut events = resume_point.marks.values();
-        !resume_point.steps.is_empty()
-            || events.any(|event| event.took_us.is_some() || event.count != 1)
-    }
-
     /// Merges in other progress for the same lesson.
     pub fn merge(&mut self, other: LessonProgress) {
         let is_passed = self.is_passed() || other.is_passed();
@@ -303,8 +292,8 @@ impl LessonProgress {
         // Take the resume point, and the lesson hash that belongs to it, from the further save.
         if other.reached > self.reached {
             self.reached = other.reached;
-            self.place = other.place;
-            self.lesson = other.lesson;
+            self.resume_point = other.resume_point;
+            self.lesson_hash = other.lesson_hash;
         }
     }
 
@@ -313,8 +302,8 @@ impl LessonProgress {
     /// progress.
     pub fn go_on(&mut self, current: LessonProgress) {
         if current.reached >= self.reached {
-            self.lesson = current.lesson;
-            self.place.clone_from(&current.place);
+            self.lesson_hash = current.lesson_hash;
+            self.resume_point.clone_from(&current.resume_point);
         }
         self.merge(current);
     }
@@ -353,8 +342,8 @@ mod tests {
     #[test]
     fn progress_round_trips() {
         let mut written = progress(3, &[("when", answer(2, false))]);
-        let start = Start { moves: 7, at_us: 9, record: 3 };
-        written.lessons.get_mut("l").expect("it is there").place =
+        let start = Start { steps: 7, at_us: 9, record: 3 };
+        written.lessons.get_mut("l").expect("it is there").resume_point =
             Some(ResumePoint { starts: vec![start], ..ResumePoint::default() });
         assert_eq!(Progress::read(&written.write()), Ok(written));
     }
@@ -389,18 +378,18 @@ mod tests {
         };
         let at = |reached: usize, steps: usize| LessonProgress {
             reached,
-            place: Some(left_at(steps)),
+            resume_point: Some(left_at(steps)),
             ..LessonProgress::default()
         };
         let mut kept = at(3, 4);
         kept.answers.insert("a".to_owned(), answer(2, true));
         kept.go_on(at(1, 2));
-        assert_eq!((kept.reached, &kept.place), (3, &Some(left_at(4))));
+        assert_eq!((kept.reached, &kept.resume_point), (3, &Some(left_at(4))));
         let reason = Some("so I think".to_owned());
         let mut back = at(3, 1);
         back.answers.insert("a".to_owned(), Answer { reason: reason.clone(), ..answer(2, true) });
         kept.go_on(back);
-        assert_eq!(kept.place, Some(left_at(1)), "to go back on purpose is kept");
+        assert_eq!(kept.resume_point, Some(left_at(1)), "to go back on purpose is kept");
         assert_eq!(kept.answers["a"].reason, reason);
     }
 

@@ -18,7 +18,8 @@ pub struct Due {
     /// The due date, in days since the Unix epoch.
     pub day: u32,
     /// The current review interval: days from the last review to the due date.
-    pub gap: u32,
+    #[serde(rename = "gap")]
+    pub interval_days: u32,
 }
 
 /// A question that is due for review.
@@ -33,11 +34,11 @@ impl Due {
     /// Schedules the next review. A correct answer doubles the interval, and a wrong one resets it
     /// to one day.
     fn next(previous: Option<Due>, right: bool, today: u32) -> Due {
-        let gap = match previous {
-            Some(due) if right => due.gap.saturating_mul(2).clamp(1, INTERVAL_DAYS_MAX),
+        let interval_days = match previous {
+            Some(due) if right => due.interval_days.saturating_mul(2).clamp(1, INTERVAL_DAYS_MAX),
             _ => 1,
         };
-        Due { day: today + gap, gap }
+        Due { day: today + interval_days, interval_days }
     }
 }
 

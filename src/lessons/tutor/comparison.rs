@@ -14,7 +14,7 @@ use crate::lab::scenario::overrides;
 use crate::lab::session::lockstep_comparison::{Shared, is_lived as is_compared};
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{ComparisonRun, Session};
-use crate::lessons::conditions::predicate::{Predicate, Who};
+use crate::lessons::conditions::predicate::{NodeRef, Predicate};
 use crate::lessons::conditions::{Match, SideRun};
 use crate::lessons::format::side_runs::{Compare, Run};
 use crate::lessons::format::{LessonStep, Move};
@@ -23,7 +23,7 @@ use crate::sim::{Address, EventId, EventKind, Instant, ProcessState};
 /// The state of a side-by-side comparison of runs. The first run is the main session and is not
 /// stored here.
 #[derive(Clone, Debug)]
-pub struct Beside {
+pub struct SideBySideRuns {
     /// The names of all compared runs, including the first (the main session).
     pub names: Vec<String>,
     /// The compared runs other than the first, which is the main session.
@@ -44,15 +44,15 @@ pub struct Beside {
     stop_never_reached: bool,
 }
 
-impl Beside {
+impl SideBySideRuns {
     /// Creates a view of runs that do not advance.
     fn stopped(
         names: Vec<String>,
         others: Vec<ComparisonRun>,
         hidden: Vec<Address>,
         now: Instant,
-    ) -> Beside {
-        Beside {
+    ) -> SideBySideRuns {
+        SideBySideRuns {
             names,
             others,
             hidden,
@@ -71,7 +71,7 @@ impl Beside {
     }
 
     /// Returns a sentence that says up to what time the compared runs are identical.
-    pub fn told(&self, now: Instant) -> String {
+    pub fn describe_common_prefix(&self, now: Instant) -> String {
         if self.has_stopped && self.stops_at_divergence {
             return format!("The runs are identical: {} events.", self.shared_events);
         }
@@ -80,7 +80,7 @@ impl Beside {
         if shared_events == 0 {
             return String::new();
         }
-        let divergences = self.others.iter().filter_map(|run| run.shared.parting);
+        let divergences = self.others.iter().filter_map(|run| run.shared.divergence);
         match divergences.map(|divergence| divergence.at).min() {
             Some(at) if at < now => format!("The runs are the same until {at}."),
             _ => "The runs are the same so far.".to_owned(),
@@ -119,7 +119,7 @@ impl Preview {
 
     /// Returns the time of the last event before the runs diverge, or `None` if they never do.
     fn last_shared_time(&self) -> Option<Instant> {
-        let divergences = self.shared.iter().filter_map(|shared| shared.parting);
+        let divergences = self.shared.iter().filter_map(|shared| shared.divergence);
         let mut differs_at = divergences.map(|divergence| divergence.at).min()?;
         // If the lesson hides a node, also stop before that node restarts or resumes. The runs
         // already differ at that moment, even though the node has sent nothing yet.
@@ -164,28 +164,21 @@ pub(crate) fn apply_scripted_action(session: &mut Session, action: &Move) {
 
 impl Tutor {
     /// Returns the runs to display side by side, if any.
-    pub fn beside(&self) -> Option<&Beside> {
+    pub fn beside(&self) -> Option<&SideBySideRuns> {
         let comparison = self.compared_runs.as_ref()?;
         // Once a question that hides nodes is answered, the normal view reveals those nodes.
         let is_revealed = comparison.has_single_run() && !self.has_open_question();
         if is_revealed || self.is_free_play() { None } else { Some(comparison) }
     }
 
-    /// Returns whether the current lesson step has a question that the learner has yet to answer.
-    /// Until they do, the screen hides the correctness checkers' verdicts, which could reveal the
-    /// answer.
-    pub fn asks(&self) -> bool {
-        self.has_open_question()
-    }
-
     /// Returns whether the learner has yet to answer the current step's question. In an exam, a
     /// question counts as open until its feedback is shown.
-    pub(super) fn has_open_question(&self) -> bool {
+    pub fn has_open_question(&self) -> bool {
         if self.is_over() || self.is_free_play() {
             return false;
         }
         let step = self.current_step();
-        let has_question = step.asked().is_some() || matches!(step, LessonStep::Label(_));
+        let has_question = step.question().is_some() || matches!(step, LessonStep::Label(_));
         let is_answered = self.is_closed() || self.step_state == StepState::PlayingOutcome;
         has_question && (!is_answered || self.withholds_feedback())
     }
@@ -197,9 +190,9 @@ impl Tutor {
 
     /// Describes how long the side-by-side runs were identical. Returns an empty string while a
     /// question is open.
-    pub fn told_beside(&self, now: Instant) -> String {
+    pub fn describe_common_prefix(&self, now: Instant) -> String {
         match &self.compared_runs {
-            Some(comparison) if !self.has_open_question() => comparison.told(now),
+            Some(comparison) if !self.has_open_question() => comparison.describe_common_prefix(now),
             _ => String::new(),
         }
     }
@@ -237,7 +230,8 @@ impl Tutor {
             // A question that hides nodes shows its single run without them.
             let names = vec!["what the other nodes observe".to_owned()];
             let hidden = self.hidden_nodes(session, Some(selector));
-            self.compared_runs = Some(Beside::stopped(names, Vec::new(), hidden, session.clock()));
+            self.compared_runs =
+                Some(SideBySideRuns::stopped(names, Vec::new(), hidden, session.clock()));
         }
     }
 
@@ -266,14 +260,14 @@ impl Tutor {
         *session = runs.remove(0);
         let others =
             runs.into_iter().map(|run| ComparisonRun::new(run, hidden.clone(), since)).collect();
-        self.compared_runs = Some(Beside {
+        self.compared_runs = Some(SideBySideRuns {
             names: compare.runs.iter().map(|run| run.name.clone()).collect(),
             others,
             hidden,
             since,
             stop: stop.unwrap_or(end),
             shared_events,
-            stops_at_divergence: compare.until == Predicate::Parts,
+            stops_at_divergence: compare.until == Predicate::Diverged,
             has_stopped: false,
             stop_never_reached: stop.is_none(),
         });
@@ -302,22 +296,22 @@ impl Tutor {
                 final_state,
                 session: at_limit,
                 since: (preview.first_records[index], preview.since),
-                marks: self.current_run_events.clone(),
+                named_events: self.current_run_events.clone(),
             };
             self.side_runs.insert(compare.runs[index].name.clone(), side_run);
         }
     }
 
-    fn hidden_nodes(&self, session: &Session, selector: Option<&Who>) -> Vec<Address> {
+    fn hidden_nodes(&self, session: &Session, selector: Option<&NodeRef>) -> Vec<Address> {
         let Some(selector) = selector else { return Vec::new() };
         let context = self.predicate_context(session);
-        let nodes = session.scene().nodes.into_iter().map(|node| node.address);
+        let nodes = session.snapshot().nodes.into_iter().map(|node| node.address);
         nodes.filter(|node| context.matches_node(selector, Some(*node))).collect()
     }
 
     /// Returns a view of the final state of a `Compare` step's runs, for the step that explains
     /// them.
-    fn finished_comparison(&self, comparison_step: &LessonStep, now: Instant) -> Beside {
+    fn finished_comparison(&self, comparison_step: &LessonStep, now: Instant) -> SideBySideRuns {
         let names: Vec<String> = comparison_step.compared_runs().map(str::to_owned).collect();
         let others = names
             .iter()
@@ -325,7 +319,7 @@ impl Tutor {
             .filter_map(|name| self.side_runs.get(name))
             .map(|run| ComparisonRun::new(run.final_state.clone(), Vec::new(), now))
             .collect();
-        Beside::stopped(names, others, Vec::new(), now)
+        SideBySideRuns::stopped(names, others, Vec::new(), now)
     }
 
     /// Returns the time at which the compared runs must stop, or `None` if `until` never holds.
@@ -333,7 +327,7 @@ impl Tutor {
         match until {
             // Stop before the first event that differs between the runs, because showing it could
             // give away the answer.
-            Predicate::Parts => preview.last_shared_time(),
+            Predicate::Diverged => preview.last_shared_time(),
             Predicate::Passed(duration) => Some(preview.since + *duration),
             _ => {
                 let runs = preview.runs.iter().zip(&preview.first_records);
@@ -383,7 +377,7 @@ impl Tutor {
             // A step with a question stays open, because the learner has yet to answer it.
             if comparison.stop_never_reached {
                 self.step_state = StepState::EventMissed;
-            } else if self.current_step().asked().is_none() {
+            } else if self.current_step().question().is_none() {
                 self.step_state = StepState::Complete;
             }
         }
@@ -395,7 +389,7 @@ impl Tutor {
 fn first_resume_time(run: &Session, nodes: &[Address], since: Instant) -> Option<Instant> {
     let newest_first = run.newest_records().take_while(|record| record.at > since);
     let resumptions = newest_first.filter(|record| {
-        record.what == EventKind::Life(ProcessState::Up)
+        record.what == EventKind::StateChanged(ProcessState::Up)
             && record.who.is_some_and(|node| nodes.contains(&node))
     });
     resumptions.last().map(|record| record.at)
@@ -404,7 +398,7 @@ fn first_resume_time(run: &Session, nodes: &[Address], since: Instant) -> Option
 /// Describes where a run diverges from the first run, as an event whose count is the number of
 /// events that they share. If they never diverge, its time is `end`.
 fn divergence_event(shared: &Shared, end: Instant) -> Match {
-    let event = if let Some(divergence) = shared.parting {
+    let event = if let Some(divergence) = shared.divergence {
         let [in_first_run, _] = divergence.records;
         Match::new(in_first_run.unwrap_or_default(), divergence.at, "the runs diverge".to_owned())
     } else {

@@ -8,7 +8,7 @@ use super::Tutor;
 use crate::english;
 use crate::lab::{MilestoneEvent, Session};
 use crate::lessons::conditions::PredicateContext;
-use crate::lessons::conditions::predicate::{Predicate, Who};
+use crate::lessons::conditions::predicate::{NodeRef, Predicate};
 use crate::lessons::format::LessonStep;
 use crate::lessons::format::diagrams_and_metrics::{Measure, Picture};
 use crate::lessons::format::side_runs::ToleranceCell;
@@ -60,7 +60,7 @@ fn read_metric(
         Measure::TimedOut => ("request(s) timed out", count(requests.unanswered())),
         Measure::Rejected => ("request(s) rejected", count(requests.rejected)),
         Measure::Running => {
-            let nodes = session.scene().nodes;
+            let nodes = session.snapshot().nodes;
             let running = nodes.iter().filter(|node| !node.is_crashed());
             ("node(s) running", MetricValue::Count(running.count() as u64))
         }
@@ -96,17 +96,17 @@ fn count_milestones(
 ) -> MetricValue {
     let next_record = session.next_record();
     let counted = session.milestones().filter(|milestone| {
-        milestone.record < next_record && milestone.at >= since && is_counted(&milestone.what)
+        milestone.record < next_record && milestone.at >= since && is_counted(&milestone.event)
     });
     MetricValue::Count(counted.count() as u64)
 }
 
 const fn is_election(event: &MilestoneEvent) -> bool {
-    matches!(event, MilestoneEvent::Leads { .. })
+    matches!(event, MilestoneEvent::Elected { .. })
 }
 
 const fn is_alarm(event: &MilestoneEvent) -> bool {
-    matches!(event, MilestoneEvent::Judged { healthy: false, .. })
+    matches!(event, MilestoneEvent::HealthChanged { healthy: false, .. })
 }
 
 fn slowest_response(session: &Session, since: Instant) -> MetricValue {
@@ -132,9 +132,9 @@ fn inflect(label: &str, value: MetricValue) -> String {
 fn read_queue_metric(
     session: &Session,
     context: &PredicateContext<'_>,
-    who: &Who,
+    who: &NodeRef,
 ) -> MetricReading {
-    let nodes = session.scene().nodes;
+    let nodes = session.snapshot().nodes;
     match nodes.iter().find(|node| context.matches_node(who, Some(node.address))) {
         Some(node) => MetricReading {
             label: format!("queued at {}", node.address),

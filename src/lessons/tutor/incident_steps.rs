@@ -288,7 +288,7 @@ struct Grade {
 
 /// Grades a classification, which is `None` if the learner skipped the question.
 fn grade(answer: Option<Classification>, right: Classification) -> Grade {
-    let Some(answer) = answer else { return Grade { reply: Reply::Told, remark: "" } };
+    let Some(answer) = answer else { return Grade { reply: Reply::Revealed, remark: "" } };
     if answer == right {
         return Grade { reply: Reply::Right, remark: "" };
     }

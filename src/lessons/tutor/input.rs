@@ -58,13 +58,13 @@ impl Tutor {
         let option = usize::from(digit.wrapping_sub(1));
         let step = self.current_step();
         match (step, self.step_state) {
-            (_, StepState::Open) if let Some(question) = step.asked() => {
+            (_, StepState::Open) if let Some(question) = step.question() => {
                 if option >= question.options.len() {
                     return Err("there is no such answer");
                 }
                 self.step_state = StepState::AwaitingConfidence(option);
             }
-            (_, StepState::AwaitingConfidence(choice)) if step.asked().is_some() => {
+            (_, StepState::AwaitingConfidence(choice)) if step.question().is_some() => {
                 if !(1..=CONFIDENCE_MAX).contains(&digit) {
                     return Err("how sure: 1 a guess, 2 fairly sure, 3 certain");
                 }
@@ -94,7 +94,7 @@ impl Tutor {
     }
 
     fn answer(&mut self, session: &mut Session, choice: usize, confidence: Option<u8>) {
-        let Some(question) = self.current_step().asked() else { return };
+        let Some(question) = self.current_step().question() else { return };
         let chosen = &question.options[choice];
         let asks_reason = question.reason;
         self.record_answer(Answer {

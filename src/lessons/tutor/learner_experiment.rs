@@ -96,7 +96,7 @@ impl Tutor {
         for (index, probe) in probes.iter().enumerate() {
             let has_run = self.run_probe(session, index).is_ok();
             if has_run && self.probe_results[&index].is_none() {
-                missing.push(missing_event_label(&probe.tries));
+                missing.push(missing_event_label(&probe.label));
             }
         }
         missing
@@ -125,15 +125,15 @@ impl PageWriter<'_> {
     /// has run.
     pub fn write_probes(&mut self) {
         for (index, probe) in self.tutor.current_step().probes().iter().enumerate() {
-            let tries = self.fill_placeholders(&probe.tries, None);
+            let tries = self.fill_placeholders(&probe.label, None);
             let mut found = None;
             if let Some(event) = self.tutor.probe_results.get(&index) {
                 if event.is_none() {
-                    self.missing_placeholders.push(missing_event_label(&probe.tries));
+                    self.missing_placeholders.push(missing_event_label(&probe.label));
                 }
                 found = Some(self.fill_placeholders(&probe.text, event.as_ref()));
             }
-            self.blocks.push(Block::Probe { letter: letter(index), tries, found });
+            self.blocks.push(Block::Probe { letter: letter(index), label: tries, found });
         }
     }
 }

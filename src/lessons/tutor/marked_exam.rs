@@ -47,7 +47,7 @@ impl MarkedExam {
 
     /// Returns whether every question has a saved answer that agrees with the order of its options.
     fn has_every_answer(&self) -> bool {
-        self.exam.steps().iter().filter_map(LessonStep::asked).all(|question| {
+        self.exam.steps().iter().filter_map(LessonStep::question).all(|question| {
             let Some(answer) = self.answers.get(question.name) else { return false };
             let chosen = answer.choice.and_then(|index| question.options.get(index));
             chosen.is_some_and(Choice::is_right) == answer.right
@@ -81,7 +81,7 @@ impl MarkedExam {
     pub fn reopen(&self, step: &LessonStep) -> MarkedQuestion {
         let step = reseeded(&self.exam, step, self.attempt - 1, self.salt);
         let mut answer = self.answers.get(step.name()).cloned().unwrap_or_default();
-        let options = step.asked().map_or(&[][..], |question| question.options);
+        let options = step.question().map_or(&[][..], |question| question.options);
         let chosen = answer.choice.and_then(|index| options.get(index));
         let note = match chosen {
             None => Some("You skipped this question."),
@@ -94,7 +94,7 @@ impl MarkedExam {
             answer.choice = None;
         }
 
-        let single_question = Lesson { beats: vec![step], ..self.exam.clone() };
+        let single_question = Lesson { steps: vec![step], ..self.exam.clone() };
         let (mut tutor, session) =
             Tutor::start_unshuffled(single_question, LessonProgress::default());
 

@@ -30,7 +30,7 @@ mod step_snapshots;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use comparison::Beside;
+use comparison::SideBySideRuns;
 pub(crate) use page_writer::end_page::{Section, blocks as ending_blocks};
 pub(crate) use score::{Halves, Score};
 pub(crate) use shuffle_questions::shuffle_options;
@@ -90,7 +90,7 @@ pub struct Tutor {
     /// of `Compare` steps.
     pub(super) side_runs: BTreeMap<String, SideRun>,
     /// The runs that are shown side by side in the current step, if any.
-    pub(super) compared_runs: Option<Beside>,
+    pub(super) compared_runs: Option<SideBySideRuns>,
     /// The answers given in this attempt, by step name.
     pub(super) answers: BTreeMap<String, Answer>,
     /// The first of those answers to each question, which is the one that counts.
@@ -164,7 +164,7 @@ impl Tutor {
             last_shown_task: None,
             is_reference_run: false,
             notice: None,
-            saved_progress: LessonProgress { lesson: resume::hash(&lesson), ..saved },
+            saved_progress: LessonProgress { lesson_hash: resume::hash(&lesson), ..saved },
             hints_shown: 0,
             probe_results: SmallMap::new(),
             chosen_changes: BTreeSet::new(),

@@ -18,7 +18,7 @@ use super::{StepState, Tutor};
 use crate::lab::Session;
 use crate::lessons::format::{Lesson, LessonStep};
 use crate::lessons::page_content::Input;
-use crate::lessons::progress::checkpoint::{Done, Start};
+use crate::lessons::progress::checkpoint::{Start, TimedCommand};
 use crate::lessons::progress::{LessonProgress, ResumePoint};
 use crate::sim::rng::mix;
 use crate::sim::{Instant, Span};
@@ -27,8 +27,8 @@ impl Tutor {
     /// Resumes a lesson at the saved step. If the lesson or the engine has changed since, the
     /// learner's actions are replayed to reach that step.
     pub fn resume(lesson: Lesson, saved: LessonProgress) -> (Tutor, Session) {
-        let point = saved.place.clone().filter(|point| !point.starts.is_empty());
-        let saved_hash = saved.lesson;
+        let point = saved.resume_point.clone().filter(|point| !point.starts.is_empty());
+        let saved_hash = saved.lesson_hash;
         let (mut tutor, mut session) = Tutor::begin(lesson, saved);
         if let Some(point) = point {
             tutor.return_to(&mut session, &point, saved_hash);
@@ -42,7 +42,7 @@ impl Tutor {
         self.answers = self.saved_progress.current_answers();
         self.first_answers.clone_from(&self.answers);
 
-        let is_same_lesson = saved_hash == self.saved_progress.lesson;
+        let is_same_lesson = saved_hash == self.saved_progress.lesson_hash;
         if !is_same_lesson && !self.matches_saved_steps(point) {
             let index = self.resume_step_index(point);
             self.fast_forward(session, index);
@@ -70,7 +70,9 @@ impl Tutor {
     fn saved_step_indices(&self, point: &ResumePoint) -> Vec<usize> {
         let names = self.lesson.steps().iter().map(LessonStep::name);
         names
-            .positions(|name| point.marks.contains_key(name) || self.answers.contains_key(name))
+            .positions(|name| {
+                point.named_events.contains_key(name) || self.answers.contains_key(name)
+            })
             .collect()
     }
 
@@ -131,7 +133,8 @@ impl Tutor {
     /// Records the events that the current step had named when the progress was saved.
     fn restore_step_events(&mut self, point: &ResumePoint) {
         let names = self.current_step().event_names();
-        let events = names.iter().filter_map(|name| point.marks.get_key_value(*name)).collect_vec();
+        let events =
+            names.iter().filter_map(|name| point.named_events.get_key_value(*name)).collect_vec();
         for (name, event) in events {
             self.record_event(name.clone(), event.clone().into());
         }
@@ -143,7 +146,7 @@ impl Tutor {
         for (saved_step, start) in point.steps().iter().zip(&point.starts) {
             match self.current_step() {
                 LessonStep::Do(_) => {
-                    self.replay_task(session, *start, &saved_step.acts);
+                    self.replay_task(session, *start, &saved_step.commands);
                     if self.step_state != StepState::Complete {
                         return;
                     }
@@ -163,7 +166,12 @@ impl Tutor {
 
     /// Replays the learner's saved commands at their original offsets from the start of the task.
     /// If they no longer meet the goal, applies the task's first reference solution.
-    fn replay_task(&mut self, session: &mut Session, saved_start: Start, commands: &[Done]) {
+    fn replay_task(
+        &mut self,
+        session: &mut Session,
+        saved_start: Start,
+        commands: &[TimedCommand],
+    ) {
         for (at, command) in commands {
             // The session records a command 1 µs after the learner issues it, so `at` is 1 µs late.
             // Subtract that to reissue the command at its original moment.
@@ -191,7 +199,7 @@ impl Tutor {
         }
 
         let is_step_edited = lesson.steps()[self.step_index] != *self.current_step();
-        self.saved_progress.lesson = hash(&lesson);
+        self.saved_progress.lesson_hash = hash(&lesson);
         self.lesson = lesson;
         if is_step_edited {
             // Leave free play, if the learner is in it.
@@ -248,7 +256,7 @@ impl Tutor {
         let point = ResumePoint::new(starts, self.finished_steps.clone(), marks);
         LessonProgress {
             // An attempt that has been passed or failed has nothing to resume.
-            place: (!self.has_result()).then_some(point),
+            resume_point: (!self.has_result()).then_some(point),
             ..self.saved_progress.clone()
         }
     }

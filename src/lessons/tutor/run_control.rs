@@ -23,14 +23,8 @@ pub const GRACE: Span = Span::secs(10);
 const FAULT_WAIT_MAX: Span = Span::secs(60);
 
 impl Tutor {
-    /// Returns whether virtual time may advance. During a task, it is stopped until the learner
-    /// acts.
-    pub fn runs(&self) -> bool {
-        self.is_clock_running()
-    }
-
-    /// The same as [`Tutor::runs`].
-    pub(in crate::lessons) fn is_clock_running(&self) -> bool {
+    /// The same as [`Tutor::is_clock_running`].
+    pub fn is_clock_running(&self) -> bool {
         if self.is_free_play() {
             return true;
         }
@@ -75,7 +69,7 @@ impl Tutor {
             return None;
         };
         let context = self.predicate_context(session);
-        let mut nodes = session.scene().nodes.into_iter().map(|node| node.address);
+        let mut nodes = session.snapshot().nodes.into_iter().map(|node| node.address);
         nodes.find(|node| context.matches_node(who, Some(*node)))
     }
 
@@ -203,7 +197,7 @@ impl Tutor {
             return Err("the task is done; Enter continues");
         }
         let task_start = self.step_start_snapshot().position();
-        if session.in_past() && session.position().moves < task_start.moves {
+        if session.in_past() && session.position().steps < task_start.steps {
             return Err("this is before the task began; End returns to the present");
         }
         if self.faults_left(session) == Some(0) {
@@ -420,7 +414,7 @@ const fn is_routine(record: &Record) -> bool {
         record.what,
         EventKind::Sent { .. }
             | EventKind::Delivered { .. }
-            | EventKind::Withheld { .. }
+            | EventKind::Dropped { .. }
             | EventKind::Fired { .. }
             | EventKind::Saved { .. }
             | EventKind::Synced { .. }
@@ -431,8 +425,10 @@ const fn is_routine(record: &Record) -> bool {
 /// the predicate, which scans the run, after every event.
 fn is_affected_by(predicate: &Predicate, event: &EventKind) -> bool {
     match predicate {
-        Predicate::GaveUp => matches!(event, EventKind::Client(ClientReport::GaveUp { .. })),
-        Predicate::Judged { .. } => matches!(event, EventKind::Client(ClientReport::Judged { .. })),
+        Predicate::Abandoned => matches!(event, EventKind::Client(ClientReport::Abandoned { .. })),
+        Predicate::HealthReported { .. } => {
+            matches!(event, EventKind::Client(ClientReport::HealthChanged { .. }))
+        }
         Predicate::Answered { .. } | Predicate::Slowest => {
             matches!(event, EventKind::Client(ClientReport::Returned { .. }))
         }
@@ -451,11 +447,11 @@ fn needs_check_at_every_step(predicate: &Predicate) -> bool {
     matches!(
         predicate,
         Predicate::Passed(_)
-            | Predicate::Heard { .. }
+            | Predicate::Received { .. }
             | Predicate::Stage { .. }
             | Predicate::Fault { .. }
             | Predicate::Not(_)
-    ) || predicate.parts().iter().any(needs_check_at_every_step)
+    ) || predicate.children().iter().any(needs_check_at_every_step)
 }
 
 /// Returns the solution with this index, or the last one if the index is out of range.

@@ -106,13 +106,13 @@ pub(super) fn exam_paper(
     salt: u32,
 ) -> Lesson {
     let seed = first_seed(attempts, salt);
-    keep_half_of_pairs(&mut lesson.beats, saved, attempts, salt);
-    for step in &mut lesson.beats {
+    keep_half_of_pairs(&mut lesson.steps, saved, attempts, salt);
+    for step in &mut lesson.steps {
         shuffle_options(step, seed);
     }
     // Shuffle each sequence of consecutive questions. All other steps keep their positions.
     let is_quiz = |step: &LessonStep| matches!(step, LessonStep::Quiz(_));
-    for questions in lesson.beats.chunk_by_mut(|one, next| is_quiz(one) && is_quiz(next)) {
+    for questions in lesson.steps.chunk_by_mut(|one, next| is_quiz(one) && is_quiz(next)) {
         shuffle(questions, seed);
     }
     lesson
@@ -126,7 +126,7 @@ pub(super) fn reseeded(exam: &Lesson, step: &LessonStep, attempts: u32, salt: u3
         let mut candidate = step.clone();
         let Some(scene) = candidate.scene_mut() else { break };
         scene.seed += offset;
-        let single_question = Lesson { beats: vec![candidate.clone()], ..exam.clone() };
+        let single_question = Lesson { steps: vec![candidate.clone()], ..exam.clone() };
         if Tutor::start_at_question(single_question, 0, 0).is_some() {
             return candidate;
         }
@@ -142,8 +142,8 @@ pub(super) fn shuffle_if_exam(lesson: Lesson, saved: &LessonProgress, attempts: 
     }
     let salt = saved.salt();
     let mut exam = exam_paper(lesson, saved, attempts, salt);
-    let steps = std::mem::take(&mut exam.beats);
-    exam.beats = steps.iter().map(|step| reseeded(&exam, step, attempts, salt)).collect();
+    let steps = std::mem::take(&mut exam.steps);
+    exam.steps = steps.iter().map(|step| reseeded(&exam, step, attempts, salt)).collect();
     exam
 }
 
@@ -160,7 +160,7 @@ mod tests {
     }
 
     fn questions(exam: &Lesson) -> BTreeSet<String> {
-        let questions = exam.steps().iter().filter_map(LessonStep::asked);
+        let questions = exam.steps().iter().filter_map(LessonStep::question);
         questions.map(|question| question.name.to_owned()).collect()
     }
 

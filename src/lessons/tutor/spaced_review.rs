@@ -36,7 +36,7 @@ pub struct Card {
     /// Name of the lesson that contains the question.
     pub lesson: String,
     /// Name of the lesson step that asks the question.
-    pub beat: String,
+    pub step: String,
 }
 
 /// Lists the questions that are due for review, most urgent first. Consecutive questions come from
@@ -61,7 +61,7 @@ fn vocabulary_cards(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> V
     let schedule = lessons.get(EXAM).map_or(&no_schedule, |progress| &progress.due);
     // If an exam question was already reviewed today, offer no more. Otherwise each finished review
     // would immediately be followed by another batch of exam questions.
-    if schedule.values().any(|due| due.day.checked_sub(due.gap) == Some(today)) {
+    if schedule.values().any(|due| due.day.checked_sub(due.interval_days) == Some(today)) {
         return Vec::new();
     }
     let Some(exam) = built_in(EXAM) else { return Vec::new() };
@@ -77,7 +77,7 @@ fn vocabulary_cards(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> V
     steps.sort_by_key(|step| due_day(step));
     steps
         .iter()
-        .map(|step| Card { lesson: EXAM.to_owned(), beat: step.name().to_owned() })
+        .map(|step| Card { lesson: EXAM.to_owned(), step: step.name().to_owned() })
         .collect()
 }
 
@@ -94,7 +94,7 @@ fn due_answered_questions(lessons: &BTreeMap<String, LessonProgress>, today: u32
     for (lesson, progress) in lessons {
         for question in progress.due_questions(today) {
             if !is_removed(lesson, question.step) {
-                let card = Card { lesson: lesson.clone(), beat: question.step.to_owned() };
+                let card = Card { lesson: lesson.clone(), step: question.step.to_owned() };
                 by_urgency.push((question.urgency, card));
             }
         }
@@ -133,7 +133,7 @@ impl Tutor {
         let mut lesson = lesson.clone();
         // An exam's questions are independent, so the steps before this one need not be played.
         if lesson.exam {
-            lesson.beats.retain(|step| step.name() == step_name);
+            lesson.steps.retain(|step| step.name() == step_name);
         }
         let question_index = lesson
             .steps()
@@ -149,7 +149,7 @@ impl Tutor {
         }
         seed_offsets.push(0);
 
-        let step = &mut lesson.beats[question_index];
+        let step = &mut lesson.steps[question_index];
         shuffle_options(step, turn);
         // A review does not ask the learner to type a reason.
         if let LessonStep::Predict(question) | LessonStep::Quiz(question) = step {
@@ -213,7 +213,7 @@ impl Tutor {
         if tutor.is_comparison_running() {
             let _ = tutor.step(&mut session, Input::Skip);
         }
-        let question = self.current_step().asked();
+        let question = self.current_step().question();
         // A question without options of its own offers fault, error and failure (`Tag`).
         let option_count = question.map_or(Tag::ALL.len(), |question| question.options.len());
         (0..option_count).all(|option| tutor.has_feedback_for(&session, option))
@@ -241,7 +241,7 @@ impl Tutor {
 /// a different leader, so that is the case if the question's text names a node.
 fn needs_original_seed(lesson: &Lesson, question_index: usize) -> bool {
     let names_node = extract_text::texts(lesson).iter().any(|(path, text)| {
-        let is_in_question = path.starts_with(&[Field("beats"), Item(question_index)]);
+        let is_in_question = path.starts_with(&[Field("steps"), Item(question_index)]);
         is_in_question && extract_text::contains_address(text)
     });
     names_node || lesson.scenario.incident().is_some()
@@ -251,7 +251,7 @@ fn needs_original_seed(lesson: &Lesson, question_index: usize) -> bool {
 fn with_seed_offset(lesson: &Lesson, offset: u64) -> Lesson {
     let mut lesson = lesson.clone();
     lesson.seed += offset;
-    for scene in lesson.beats.iter_mut().filter_map(LessonStep::scene_mut) {
+    for scene in lesson.steps.iter_mut().filter_map(LessonStep::scene_mut) {
         scene.seed += offset;
     }
     lesson
@@ -280,7 +280,7 @@ mod tests {
             ("b".to_owned(), progress_with(&[("lucky", 1, true), ("sure", 3, false)])),
         ]);
         let cards = due(&lessons, 100);
-        let names: Vec<String> = cards.iter().map(|c| format!("{}.{}", c.lesson, c.beat)).collect();
+        let names: Vec<String> = cards.iter().map(|c| format!("{}.{}", c.lesson, c.step)).collect();
         assert_eq!(names, ["a.sure", "b.sure", "a.guess", "b.lucky"]);
     }
 
@@ -288,14 +288,14 @@ mod tests {
     fn the_gap_grows_with_right_answers_and_a_wrong_one_asks_again_tomorrow() {
         let mut kept = progress_with(&[("sure", 3, false)]);
         let mut today = 100;
-        for gap in [1, 2, 4] {
+        for interval_days in [1, 2, 4] {
             kept.reviewed("sure", true, today);
-            assert_eq!(kept.due["sure"], Due { day: today + gap, gap });
-            assert_eq!(kept.due_questions(today + gap - 1).count(), 0);
-            today += gap;
+            assert_eq!(kept.due["sure"], Due { day: today + interval_days, interval_days });
+            assert_eq!(kept.due_questions(today + interval_days - 1).count(), 0);
+            today += interval_days;
             assert_eq!(kept.due_questions(today).count(), 1);
         }
         kept.reviewed("sure", false, today);
-        assert_eq!(kept.due["sure"], Due { day: today + 1, gap: 1 });
+        assert_eq!(kept.due["sure"], Due { day: today + 1, interval_days: 1 });
     }
 }

@@ -12,7 +12,7 @@ use crate::lessons::conditions::predicate::Predicate;
 use crate::lessons::conditions::{NamedEvents, SideRun};
 use crate::lessons::format::LessonStep;
 use crate::lessons::format::step_start_state::StartState;
-use crate::lessons::progress::checkpoint::{Done, Step};
+use crate::lessons::progress::checkpoint::{Step, TimedCommand};
 use crate::sim::Instant;
 
 impl Tutor {
@@ -63,8 +63,8 @@ impl Tutor {
     }
 
     /// Lists the user commands that have been issued since the current step began.
-    pub(super) fn commands_in_step(&self, session: &Session) -> Vec<Done> {
-        Step::of(self.step_start_snapshot(), session).acts
+    pub(super) fn commands_in_step(&self, session: &Session) -> Vec<TimedCommand> {
+        Step::of(self.step_start_snapshot(), session).commands
     }
 
     /// Saves the current step's user commands and the final state of its run, from which later
@@ -84,7 +84,7 @@ impl Tutor {
             final_state: session.clone(),
             session: session.clone(),
             since: (start.next_record(), start.clock()),
-            marks: self.current_run_events.clone(),
+            named_events: self.current_run_events.clone(),
         };
         self.side_runs.insert(self.current_step().name().to_owned(), side_run);
     }

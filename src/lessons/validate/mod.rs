@@ -2,7 +2,7 @@
 //!
 //! The validator walks the lesson's steps in order, and tracks which names of events and runs each
 //! may refer to. Each problem carries the *path* of the offending value in the file, such as
-//! `[Field("beats"), Item(2), Field("goal")]` for the goal of the third step.
+//! `[Field("steps"), Item(2), Field("goal")]` for the goal of the third step.
 
 mod incident_steps;
 mod metrics;
@@ -110,9 +110,9 @@ struct Validator<'a> {
 
 impl<'a> Validator<'a> {
     fn check_steps(&mut self, lesson: &'a Lesson) {
-        self.check_count(lesson.steps().len(), 1..=STEPS_MAX, "steps", &[Field("beats")]);
+        self.check_count(lesson.steps().len(), 1..=STEPS_MAX, "steps", &[Field("steps")]);
         for (index, step) in lesson.steps().iter().enumerate() {
-            let path = [Field("beats"), Item(index)];
+            let path = [Field("steps"), Item(index)];
             if let Some(name) = step.from() {
                 let kind = "earlier step or run of a comparison";
                 self.check_run_exists(name, kind, &field_path(&path, "from"));

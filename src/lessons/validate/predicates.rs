@@ -12,7 +12,7 @@ use crate::faults::{FAULTS, Variant};
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::translate_ron_errors::{a as with_article, did_you_mean, one_of};
-use crate::lessons::conditions::predicate::{Predicate, Who};
+use crate::lessons::conditions::predicate::{NodeRef, Predicate};
 use crate::mechanisms;
 use crate::mechanisms::Mechanism;
 use crate::oracles::ORACLES;
@@ -98,10 +98,12 @@ impl Validator<'_> {
                 self.check_mechanism_name(by, &field_path(path, "by"));
                 self.check_node_selector(at, &field_path(path, "at"));
             }
-            Predicate::Judged { node, .. } => {
+            Predicate::HealthReported { node, .. } => {
                 self.check_node_selector(node, &field_path(path, "node"));
             }
-            Predicate::Life { who, .. } => self.check_node_selector(who, &field_path(path, "who")),
+            Predicate::NodeState { who, .. } => {
+                self.check_node_selector(who, &field_path(path, "who"))
+            }
             Predicate::Leads(who)
             | Predicate::Returned(who)
             | Predicate::Forgot(who)
@@ -114,11 +116,11 @@ impl Validator<'_> {
                 let expected = "a duration such as \"2s\"";
                 self.problems.push(Problem::at(&index_path(path, 0), message, expected));
             }
-            Predicate::Heard { from, by } => {
+            Predicate::Received { from, by } => {
                 self.check_node_selector(from, &field_path(path, "from"));
                 self.check_node_selector(by, &field_path(path, "by"));
             }
-            Predicate::Parts => {
+            Predicate::Diverged => {
                 let expected = "an event; only the `until` of a Compare may be `Diverged`";
                 self.problems.push(Problem::at(
                     path,
@@ -146,13 +148,13 @@ impl Validator<'_> {
     }
 
     /// Checks that the nodes or the event that a node selector refers to exist.
-    pub(super) fn check_node_selector(&mut self, selector: &Who, path: &[Step]) {
+    pub(super) fn check_node_selector(&mut self, selector: &NodeRef, path: &[Step]) {
         let path = index_path(path, 0);
         let addresses = match selector {
-            Who::Node(node) => std::slice::from_ref(node),
-            Who::Nodes(nodes) => nodes.as_slice(),
-            Who::Same(event) => return self.check_event_in_this_run(event, &path),
-            Who::Anybody | Who::Leader | Who::Follower => return,
+            NodeRef::Node(node) => std::slice::from_ref(node),
+            NodeRef::Nodes(nodes) => nodes.as_slice(),
+            NodeRef::Same(event) => return self.check_event_in_this_run(event, &path),
+            NodeRef::Anybody | NodeRef::Leader | NodeRef::Follower => return,
         };
         let node_count = self.scope.node_count;
         let unknown = addresses

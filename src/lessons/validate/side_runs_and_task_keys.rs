@@ -38,7 +38,7 @@ impl Validator<'_> {
             self.check_node_selector(selector, &field_path(path, "hide"));
         }
         // `Parts` ("the runs diverge") is valid only here, and `check_predicate` would reject it.
-        if compare.until != Predicate::Parts {
+        if compare.until != Predicate::Diverged {
             self.check_predicate(&compare.until, &field_path(path, "until"));
         }
         self.check_time_limit(compare.limit, path);
@@ -108,7 +108,7 @@ impl Validator<'_> {
                 let expected = "a digit and a letter, such as `4s`; `faultlab classes` lists them";
                 self.report(&path, "key", message, expected);
             }
-            self.check_fault(&binding.does, &field_path(&path, "does"));
+            self.check_fault(&binding.fault, &field_path(&path, "does"));
         }
     }
 
@@ -120,7 +120,7 @@ impl Validator<'_> {
         }
         for (index, probe) in probes.iter().enumerate() {
             let path = item_path(path, "probes", index);
-            self.check_text(&probe.tries, &path, "tries");
+            self.check_text(&probe.label, &path, "tries");
             self.check_text_with(&probe.text, &path, "text", SeenEvent::Available);
             self.check_changes(probe.with.as_deref(), &probe.change, &path);
             self.check_predicate(&probe.finds, &field_path(&path, "finds"));

@@ -8,7 +8,7 @@ pub static AGREEMENTS: [Mechanism; 3] = [
         name: "hash chain",
         contains: "A block that is corrupt on disk or has the wrong parent: its hash doesn't match \
                    the agreed one.",
-        misses: "Data that was corrupt before it was hashed, and values in memory.",
+        does_not_contain: "Data that was corrupt before it was hashed, and values in memory.",
         costs: "A hash for each block, and a check on each read.",
         source: "S. Haber and W. S. Stornetta, How to time-stamp a digital document, 1991",
         switch: None,
@@ -16,7 +16,7 @@ pub static AGREEMENTS: [Mechanism; 3] = [
     Mechanism {
         name: "validity check",
         contains: "Proposals with a request that no client signed, or that was already executed.",
-        misses: "A valid proposal that differs from replica to replica.",
+        does_not_contain: "A valid proposal that differs from replica to replica.",
         costs: "Each replica checks each request of each proposal.",
         source: "E. Buchman, J. Kwon and Z. Milosevic, The latest gossip on BFT consensus, 2018, \
                  algorithm 1, line 23",
@@ -26,7 +26,7 @@ pub static AGREEMENTS: [Mechanism; 3] = [
         name: "lock",
         contains: "A conflicting decision: a validator that is locked on a value votes for no \
                    other, unless it sees a later quorum for one.",
-        misses: "Validators that lose or ignore their lock, if they are a third or more.",
+        does_not_contain: "Validators that lose or ignore their lock, if they are a third or more.",
         costs: "A value that was locked but not decided has to be proposed again.",
         source: "C. Dwork, N. Lynch and L. Stockmeyer, Consensus in the presence of partial \
                  synchrony, 1988",

@@ -9,7 +9,7 @@ pub static PLACEMENT: [Mechanism; 3] = [
         name: "anti-affinity",
         contains: "The loss of a rack or a zone: replicas are spread so that no rack or zone has a \
                    majority of them.",
-        misses: "Common causes other than location: the same software, the same configuration, the \
+        does_not_contain: "Common causes other than location: the same software, the same configuration, the \
                  same operator.",
         costs: "Messages between zones, and at least three zones.",
         source: "B. Burns et al., Borg, Omega, and Kubernetes, ACM Queue 14(1), 2016",
@@ -19,7 +19,7 @@ pub static PLACEMENT: [Mechanism; 3] = [
         name: "staggered versions",
         contains: "An input that crashes one version: as long as that version doesn't run on a \
                    majority, the cluster stays available.",
-        misses: "Bugs that both versions share, and damage that the new version does to the old \
+        does_not_contain: "Bugs that both versions share, and damage that the new version does to the old \
                  one.",
         costs: "The two versions have to interoperate for the whole rollout.",
         source: "J. C. Knight and N. G. Leveson, An experimental evaluation of the assumption of \
@@ -30,7 +30,7 @@ pub static PLACEMENT: [Mechanism; 3] = [
         name: "staged rollout",
         contains: "A bad change: it is applied to one node at a time, each node is monitored, and \
                    the first unhealthy node triggers a rollback.",
-        misses: "Problems that don't show during monitoring: a setting that matters only in a \
+        does_not_contain: "Problems that don't show during monitoring: a setting that matters only in a \
                  power loss, or a node that gets no traffic.",
         costs: "Changes take longer in larger clusters, and two configurations run side by side.",
         source: "B. Beyer et al., Site Reliability Engineering, 2016, on release engineering",

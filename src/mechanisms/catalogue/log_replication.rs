@@ -12,7 +12,7 @@ pub static LOGS: [Mechanism; 2] = [
         contains: "Gaps and conflicting entries: a follower appends entries only if the preceding \
                    entry matches in index and term, even if messages were lost, duplicated or \
                    reordered.",
-        misses: "An entry whose content changed while its index and term stayed the same.",
+        does_not_contain: "An entry whose content changed while its index and term stayed the same.",
         costs: "Two numbers in each message, and a round trip for each step back.",
         source: RAFT,
         switch: None,
@@ -21,7 +21,7 @@ pub static LOGS: [Mechanism; 2] = [
         name: "log repair",
         contains: "Divergent logs: a follower replaces the entries that conflict with the leader's \
                    log.",
-        misses: "It deletes whatever the leader lacks, committed or not. It's safe only because of \
+        does_not_contain: "It deletes whatever the leader lacks, committed or not. It's safe only because of \
                  the election restriction.",
         costs: "Entries are sent again.",
         source: RAFT,

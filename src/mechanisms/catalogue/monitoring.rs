@@ -11,7 +11,7 @@ pub static OBSERVERS: [Mechanism; 4] = [
         name: "deep health check",
         contains: "Gray failures on the request path: the check is a request that takes the same \
                    path.",
-        misses: "Intermittent failures, if only consecutive ones count; broken links between \
+        does_not_contain: "Intermittent failures, if only consecutive ones count; broken links between \
                  clients and the node; wrong values.",
         costs: "A periodic request to each node.",
         source: GRAY_FAILURE_PAPER,
@@ -21,7 +21,7 @@ pub static OBSERVERS: [Mechanism; 4] = [
         name: "synthetic transaction",
         contains: "Gray failures, and lost or corrupt data: the monitor writes a value through the \
                    node and reads it back.",
-        misses: "Problems that affect only other keys, or only the clients' links.",
+        does_not_contain: "Problems that affect only other keys, or only the clients' links.",
         costs: "A periodic write and read on each node, in the same log and store as client data.",
         source: GRAY_FAILURE_PAPER,
         switch: Some("synthetic"),
@@ -30,7 +30,7 @@ pub static OBSERVERS: [Mechanism; 4] = [
         name: "anomaly detection",
         contains: "Any failure that clients see: their success rate and latency are compared with \
                    a baseline.",
-        misses: "Problems that were there from the start, that grow slowly, or that too few \
+        does_not_contain: "Problems that were there from the start, that grow slowly, or that too few \
                  clients notice.",
         costs: "A report of each attempt, and false alarms when load or roles change.",
         source: GRAY_FAILURE_PAPER,
@@ -39,7 +39,7 @@ pub static OBSERVERS: [Mechanism; 4] = [
     Mechanism {
         name: "ejection",
         contains: "An unhealthy node: clients stop sending requests to it.",
-        misses: "A leader that all other nodes redirect clients to, and anything that the monitor \
+        does_not_contain: "A leader that all other nodes redirect clients to, and anything that the monitor \
                  doesn't detect.",
         costs: "Less capacity, and a false alarm removes a healthy node. If more than half look \
                 unhealthy, none is ejected.",

@@ -10,7 +10,7 @@ pub static BALLOTS: [Mechanism; 4] = [
         name: "ballot check",
         contains: "Stale proposals: an acceptor rejects a ballot lower than the one it promised, \
                    and replies to a finished round are ignored.",
-        misses: "An acceptor that loses or misreports its promise.",
+        does_not_contain: "An acceptor that loses or misreports its promise.",
         costs: "One number in each message, and a disk write before each promise.",
         source: PAXOS,
         switch: None,
@@ -19,7 +19,7 @@ pub static BALLOTS: [Mechanism; 4] = [
         name: "adopted value",
         contains: "A conflicting decision: a proposer adopts the accepted value with the highest \
                    ballot, since that value may already be chosen.",
-        misses: "A value that no acceptor in its quorum reports, because they lost it or deny it.",
+        does_not_contain: "A value that no acceptor in its quorum reports, because they lost it or deny it.",
         costs: "A proposer may have to propose another node's value.",
         source: PAXOS,
         switch: None,
@@ -28,7 +28,7 @@ pub static BALLOTS: [Mechanism; 4] = [
         name: "learning quorum",
         contains: "An acceptor that fabricates a value: a learner learns only what a quorum has \
                    accepted.",
-        misses: "A Byzantine proposer that misreports the chosen value, and a Byzantine quorum.",
+        does_not_contain: "A Byzantine proposer that misreports the chosen value, and a Byzantine quorum.",
         costs: "Learners wait for the slowest node of the quorum.",
         source: PAXOS,
         switch: Some("learn_by_quorum"),
@@ -37,7 +37,7 @@ pub static BALLOTS: [Mechanism; 4] = [
         name: "back-off",
         contains: "Duelling proposers: a preempted proposer waits for a random time, longer after \
                    each attempt.",
-        misses: "An adversarial network that times its delays to keep the duel going.",
+        does_not_contain: "An adversarial network that times its delays to keep the duel going.",
         costs: "Added latency when there is no competing proposer.",
         source: PAXOS,
         switch: Some("back_off"),

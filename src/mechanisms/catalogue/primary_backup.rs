@@ -11,7 +11,7 @@ pub static LEASES: [Mechanism; 5] = [
         name: "lease",
         contains: "A lock whose holder has crashed: the lease expires, and a holder that checks \
                    its clock stops before its successor starts.",
-        misses: "A holder that pauses between the check and the write, and clocks that jump or \
+        does_not_contain: "A holder that pauses between the check and the write, and clocks that jump or \
                  drift by more than the margin.",
         costs: "There is no primary until the old lease expires, and the holder has to keep \
                 renewing it.",
@@ -23,7 +23,7 @@ pub static LEASES: [Mechanism; 5] = [
         name: "fencing token",
         contains: "Stale writes: each lease has a higher token, each write carries it, and the \
                    store rejects a token lower than one it has seen.",
-        misses: "Reads that never reach the store, a lock server that loses its counter, and a \
+        does_not_contain: "Reads that never reach the store, a lock server that loses its counter, and a \
                  store that doesn't check.",
         costs: "One number in each write, and one on each replica's disk.",
         source: "M. Burrows, The Chubby lock service for loosely-coupled distributed systems, OSDI \
@@ -34,7 +34,7 @@ pub static LEASES: [Mechanism; 5] = [
         name: "catch-up",
         contains: "A new primary with stale data: before it serves clients, it fetches the latest \
                    state from a majority.",
-        misses: "The loss of a majority of disks.",
+        does_not_contain: "The loss of a majority of disks.",
         costs: "A round trip and a state transfer before the first request is served.",
         source: PRIMARY_BACKUP,
         switch: Some("catch_up"),
@@ -43,7 +43,7 @@ pub static LEASES: [Mechanism; 5] = [
         name: "synchronous replication",
         contains: "Losing acknowledged writes in a failover: a write is acknowledged only once a \
                    majority of replicas has it.",
-        misses: "The loss of a majority of disks.",
+        does_not_contain: "The loss of a majority of disks.",
         costs: "A round trip to the backups on each write, and no writes without a majority.",
         source: PRIMARY_BACKUP,
         switch: Some("copy_first"),
@@ -52,7 +52,7 @@ pub static LEASES: [Mechanism; 5] = [
         name: "semi-synchronous replication",
         contains: "Losing acknowledged writes under asynchronous replication: the primary waits \
                    until one backup has each write.",
-        misses: "The loss of the primary together with that backup.",
+        does_not_contain: "The loss of the primary together with that backup.",
         costs: "A round trip to the fastest backup on each write.",
         source: "MariaDB documentation, Semisynchronous replication",
         switch: Some("semi_sync"),

@@ -13,7 +13,7 @@ pub static REPLICAS: [Mechanism; 5] = [
     Mechanism {
         name: "read repair",
         contains: "Stale replicas: a read that finds one sends it the newest version.",
-        misses: "Keys that are never read, and a corrupt value with the current version.",
+        does_not_contain: "Keys that are never read, and a corrupt value with the current version.",
         costs: "A message for each stale replica, and a query to each replica on each read.",
         source: DYNAMO,
         switch: Some("read_repair"),
@@ -22,7 +22,7 @@ pub static REPLICAS: [Mechanism; 5] = [
         name: "reconciliation",
         contains: "Replicas that diverged during a partition: they periodically compare versions, \
                    and the highest version wins.",
-        misses: "The write that loses: it was acknowledged to its client, but no read will return \
+        does_not_contain: "The write that loses: it was acknowledged to its client, but no read will return \
                  it.",
         costs: "Periodic comparisons, even if nothing differs.",
         source: "A. Demers et al., Epidemic algorithms for replicated database maintenance, PODC \
@@ -33,7 +33,7 @@ pub static REPLICAS: [Mechanism; 5] = [
         name: "sloppy quorum",
         contains: "Unavailability: a coordinator that can't reach a quorum serves the request \
                    alone.",
-        misses: "Writes on the other side of the partition: reads may be stale, and of two writes \
+        does_not_contain: "Writes on the other side of the partition: reads may be stale, and of two writes \
                  to one key, one is lost.",
         costs: "Every guarantee that depends on overlapping quorums.",
         source: DYNAMO,
@@ -43,7 +43,7 @@ pub static REPLICAS: [Mechanism; 5] = [
         name: "version query",
         contains: "Writes with too low a version, because a clock is behind or a counter missed \
                    updates: the coordinator queries a quorum first.",
-        misses: "Nothing if quorums overlap, and everything if they don't.",
+        does_not_contain: "Nothing if quorums overlap, and everything if they don't.",
         costs: "One more round trip for each write.",
         source: ABD,
         switch: Some("ask_first"),
@@ -52,7 +52,7 @@ pub static REPLICAS: [Mechanism; 5] = [
         name: "write-back",
         contains: "A read that returns an older value than an earlier read: a value is returned \
                    only once a quorum has stored it.",
-        misses: "Nothing if quorums overlap.",
+        does_not_contain: "Nothing if quorums overlap.",
         costs: "One more round trip for each read that finds replicas that disagree.",
         source: ABD,
         switch: Some("wait_for_repair"),

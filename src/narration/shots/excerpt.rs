@@ -227,7 +227,7 @@ impl Forecast {
 
     /// Shows one round of periodic messages with their replies: the leader's, if it comes soon.
     fn periodic_excerpt(&self, events: &TopicEvents, now: Instant) -> TopicEvents {
-        let leader = leaders(&self.session.scene()).first().map(|node| node.address);
+        let leader = leaders(&self.session.snapshot()).first().map(|node| node.address);
         let next_from_leader = events.messages.iter().find(|message| {
             message.sent_at >= now && message.cause.is_none() && Some(message.from) == leader
         });

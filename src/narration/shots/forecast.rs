@@ -136,7 +136,7 @@ impl Forecast {
 
     /// Returns the number of simulation steps up to the end of the forecast.
     pub fn steps(&self) -> u64 {
-        self.session.position().moves
+        self.session.position().steps
     }
 
     /// Simulates a few more steps towards `target`.
@@ -194,8 +194,8 @@ impl Forecast {
                     self.add_message(id, from, to, detail, at);
                 }
             }
-            EventKind::Delivered { .. } | EventKind::Withheld { .. } => {
-                let is_lost = matches!(record.what, EventKind::Withheld { .. });
+            EventKind::Delivered { .. } | EventKind::Dropped { .. } => {
+                let is_lost = matches!(record.what, EventKind::Dropped { .. });
                 // The first cause of a delivery or a loss is the record of the send.
                 if let Some(send) = record.because.first() {
                     self.end_message(send.id(), at, is_lost);
@@ -261,7 +261,7 @@ impl Forecast {
     fn add_turning_point(&mut self, id: EventId, kind: TurningPointKind) {
         let Some(&Record { at, who: Some(node), .. }) = self.session.record(id) else { return };
         // A decision that a Byzantine node reports proves nothing.
-        let is_byzantine = !self.session.panel().truth().was_never_byzantine(node);
+        let is_byzantine = !self.session.oracles().truth().was_never_byzantine(node);
         if kind == TurningPointKind::Decides && is_byzantine {
             return;
         }
@@ -327,23 +327,23 @@ struct Cause {
 fn turning_point_kind(record: &Record) -> Option<TurningPointKind> {
     Some(match &record.what {
         EventKind::Noted(event) => match event {
-            ProtocolEvent::Role { role, epoch } if role.is_alone() => {
+            ProtocolEvent::Role { role, epoch } if role.is_leader_or_primary() => {
                 TurningPointKind::Leads(*role, *epoch)
             }
             ProtocolEvent::Decided { .. } => TurningPointKind::Decides,
             ProtocolEvent::TransactionEnded { commit, .. } => {
                 TurningPointKind::Concludes { commits: *commit }
             }
-            ProtocolEvent::Holds(_) => TurningPointKind::Stores,
+            ProtocolEvent::ValueStored(_) => TurningPointKind::Stores,
             ProtocolEvent::Suspects(_) => TurningPointKind::Suspects,
-            ProtocolEvent::Buries(_) => TurningPointKind::DeclaresDead,
+            ProtocolEvent::DeclaredDead(_) => TurningPointKind::DeclaresDead,
             ProtocolEvent::Trusts(_) => TurningPointKind::Trusts,
             _ => return None,
         },
         EventKind::Client(ClientReport::Returned { outcome, .. }) => {
             TurningPointKind::Returns(*outcome)
         }
-        EventKind::Client(ClientReport::GaveUp { .. }) => TurningPointKind::GivesUp,
+        EventKind::Client(ClientReport::Abandoned { .. }) => TurningPointKind::GivesUp,
         _ => return None,
     })
 }
@@ -351,7 +351,7 @@ fn turning_point_kind(record: &Record) -> Option<TurningPointKind> {
 impl TopicEvents {
     /// Returns the operation of the first client request among the messages.
     pub fn op(&self) -> Option<Op> {
-        self.messages.iter().find_map(|message| message.detail.asks())
+        self.messages.iter().find_map(|message| message.detail.requested_op())
     }
 
     pub fn has_messages_between_nodes(&self) -> bool {

@@ -52,7 +52,7 @@ impl Assumed {
         }
         // The assumption does not count if the switch that makes it unnecessary is on.
         let Some(switch) = &self.unless else { return true };
-        !run.session.scene().switches.contains(&(switch.as_str(), true))
+        !run.session.snapshot().switches.contains(&(switch.as_str(), true))
     }
 }
 

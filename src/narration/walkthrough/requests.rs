@@ -59,7 +59,7 @@ impl<'a> Requests<'a> {
                 request.end = Some(record);
                 request.outcome = Some(outcome);
             }
-            EventKind::Client(ClientReport::GaveUp { call, .. }) => {
+            EventKind::Client(ClientReport::Abandoned { call, .. }) => {
                 let Some(request) = self.0.get_mut(&call.into()) else { return };
                 request.end = Some(record);
             }

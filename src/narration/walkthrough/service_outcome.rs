@@ -69,7 +69,7 @@ fn is_coordinator_down(run: &Assessment<'_>) -> bool {
 }
 
 fn has_diverged(run: &Assessment<'_>) -> bool {
-    let mut silent = run.session.panel().silent_stalls(run.now);
+    let mut silent = run.session.oracles().silent_stalls(run.now);
     active_finding(run, &convergence::KIND).is_some()
         || silent.any(|finding| properties::is(&finding, &[&convergence::KIND]))
 }

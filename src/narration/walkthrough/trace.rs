@@ -140,7 +140,7 @@ impl<'a> Trace<'a> {
 
     /// Returns whether an address belongs to a node that has never been Byzantine.
     pub fn is_correct(&self, node: Address) -> bool {
-        node.is_node() && self.session.panel().truth().was_never_byzantine(node)
+        node.is_node() && self.session.oracles().truth().was_never_byzantine(node)
     }
 
     pub fn is_target(&self, node: Address) -> bool {
@@ -244,7 +244,7 @@ impl Trace<'_> {
     /// Returns an event for the first request that a client gives up on after `start`.
     pub fn next_client_timeout(&self, start: &Record) -> Option<KeyEvent> {
         for record in self.all().after(start).iter() {
-            if let EventKind::Client(ClientReport::GaveUp { call, .. }) = record.what
+            if let EventKind::Client(ClientReport::Abandoned { call, .. }) = record.what
                 && let Some(request) = self.requests.get(call.into())
             {
                 let after = record.at.since(request.start.at);
@@ -307,14 +307,14 @@ impl<'a> Records<'a> {
     /// Lists the records in which a replica stores a version of a key.
     pub fn stored_versions(self) -> impl Iterator<Item = (&'a Record, StoredVersion)> {
         self.protocol_events().filter_map(|(record, event)| match *event {
-            ProtocolEvent::Holds(stored) => Some((record, stored)),
+            ProtocolEvent::ValueStored(stored) => Some((record, stored)),
             _ => None,
         })
     }
 
     /// Lists the records in which a node's process enters a state.
     pub fn entering(self, state: ProcessState) -> impl Iterator<Item = &'a Record> {
-        self.iter().filter(move |record| record.what == EventKind::Life(state))
+        self.iter().filter(move |record| record.what == EventKind::StateChanged(state))
     }
 
     /// Lists the local decisions that nodes report, such as to time out or to refuse a vote.
@@ -338,7 +338,9 @@ impl<'a> Records<'a> {
     /// Returns whether a node becomes a candidate or the leader.
     pub fn has_election(self) -> bool {
         self.protocol_events().any(|(_, event)| match event {
-            ProtocolEvent::Role { role, .. } => role.is_alone() || *role == Role::Candidate,
+            ProtocolEvent::Role { role, .. } => {
+                role.is_leader_or_primary() || *role == Role::Candidate
+            }
             _ => false,
         })
     }
@@ -357,7 +359,7 @@ impl<'a> Records<'a> {
 
     pub fn lost(self) -> impl Iterator<Item = Message<'a>> {
         self.iter()
-            .filter(|record| matches!(record.what, EventKind::Withheld { .. }))
+            .filter(|record| matches!(record.what, EventKind::Dropped { .. }))
             .filter_map(Message::of)
     }
 }
@@ -368,7 +370,7 @@ impl<'a> Message<'a> {
             EventKind::Sent { to, detail } => {
                 Some(Message { record, from: record.who?, to: *to, detail })
             }
-            EventKind::Delivered { from, detail } | EventKind::Withheld { from, detail, .. } => {
+            EventKind::Delivered { from, detail } | EventKind::Dropped { from, detail, .. } => {
                 Some(Message { record, from: *from, to: record.who?, detail })
             }
             _ => None,
@@ -392,7 +394,7 @@ impl<'a> Message<'a> {
 
     /// Returns the operation, if it is a client's request.
     pub fn request(self) -> Option<Op> {
-        self.detail.asks()
+        self.detail.requested_op()
     }
 
     /// Returns the result, if it is a response to a client.
@@ -403,7 +405,7 @@ impl<'a> Message<'a> {
     /// Returns why it is dropped, if this is the record of its loss.
     pub fn drop_reason(self) -> Option<DropReason> {
         match self.record.what {
-            EventKind::Withheld { why, .. } => Some(why),
+            EventKind::Dropped { why, .. } => Some(why),
             _ => None,
         }
     }

@@ -210,7 +210,7 @@ impl Fault {
             Kind::StaleCache => {
                 FaultSpec::GrayContent { node, keys: Rate::ALWAYS, content: Content::Stale }
             }
-            Kind::ForgesValues => FaultSpec::Lie { nodes: node, says: LieKind::Value, to: None },
+            Kind::ForgesValues => FaultSpec::Lie { nodes: node, kind: LieKind::Value, to: None },
             Kind::ZonePowerLoss => zone_fault(system.zone(self.nodes[0]), Effect::PowerLoss),
             Kind::ZoneUplink => zone_fault(system.zone(self.nodes[0]), Effect::CutOff),
             Kind::VersionCrashes => domain_fault(Domain::Version, NEW_VERSION, Effect::Poison),

@@ -64,7 +64,7 @@ impl Situation {
             spec.first_leader = Some(self.leader.address());
         }
         let versions = self.system.nodes().map(|node| self.version(node).to_owned());
-        scenario.versions = Some(VersionsSpec::InTurn(versions.collect()));
+        scenario.versions = Some(VersionsSpec::RoundRobin(versions.collect()));
 
         scenario.faults.extend(self.planned_decoys());
         scenario.faults.extend(self.planned_faults(faults));

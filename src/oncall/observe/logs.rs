@@ -52,7 +52,7 @@ fn protocol_event(system: System, event: &ProtocolEvent) -> Option<Logged> {
         (ProtocolEvent::Trusts(node), System::Services) => Logged::Readmitted(Node::at(*node)?),
         (ProtocolEvent::Truncated { .. }, _) => Logged::Truncated,
         (ProtocolEvent::Overloaded { .. }, _) => Logged::QueueFull,
-        (ProtocolEvent::Relieved, _) => Logged::QueueDrained,
+        (ProtocolEvent::OverloadCleared, _) => Logged::QueueDrained,
         (ProtocolEvent::Other(NO_ROOM, _), _) => Logged::DiskFull,
         _ => return None,
     })
@@ -62,7 +62,7 @@ fn protocol_event(system: System, event: &ProtocolEvent) -> Option<Logged> {
 pub(super) fn of_client(system: System, record: &Record) -> Option<Logged> {
     match (&record.what, system) {
         (EventKind::Call(event), _) => failed_call(*event),
-        (EventKind::Client(ClientReport::Judged { node, healthy, .. }), _) => {
+        (EventKind::Client(ClientReport::HealthChanged { node, healthy, .. }), _) => {
             let node = Node::at(*node)?;
             Some(if *healthy { Logged::Readmitted(node) } else { Logged::Ejected(node) })
         }

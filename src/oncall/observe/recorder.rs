@@ -167,11 +167,11 @@ impl Recorder {
         for (records, node) in self.nodes.iter_mut().zip(world.scene().nodes) {
             // Use the length of the request queue if the node has one, and else its unread
             // messages.
-            let queue = match world.pressure(node.address) {
+            let queue = match world.utilisation(node.address) {
                 Some(utilisation) => utilisation.queue.0 as u32,
                 None => node.inbox as u32,
             };
-            let status = node.glance;
+            let status = node.status;
             records.samples.push(Sample { role: status.role, queue, committed: status.decided });
         }
 
@@ -323,10 +323,10 @@ impl NodeRecords {
                 self.received = 0;
             }
             // A disk write begins with `Saved`. `Synced` ends that write and all earlier ones.
-            EventKind::Saved { ticket: serial } => {
+            EventKind::Saved { write_id: serial } => {
                 self.open_writes.push(InProgress { serial, began: now });
             }
-            EventKind::Synced { ticket: serial } => {
+            EventKind::Synced { write_id: serial } => {
                 for write in self.open_writes.extract_if(.., |write| write.serial <= serial) {
                     self.writes.push(DiskWrite { ended: now, took: now.since(write.began) });
                 }

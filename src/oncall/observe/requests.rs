@@ -59,7 +59,7 @@ impl Requests {
             EventKind::Client(ClientReport::Returned { call, op, outcome }) => {
                 self.end(call.key(), op, Some(outcome), record);
             }
-            EventKind::Client(ClientReport::GaveUp { call, op }) => {
+            EventKind::Client(ClientReport::Abandoned { call, op }) => {
                 self.end(call.key(), op, None, record);
             }
             _ => {}

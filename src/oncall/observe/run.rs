@@ -93,7 +93,7 @@ impl Run {
 
     /// Runs to `until` as fast as possible, and returns the requests.
     pub fn finish(mut self, until: Instant) -> Requests {
-        self.sink.keep = TraceLevel::Milestones;
+        self.sink.level = TraceLevel::Milestones;
         self.advance_unmonitored(until, &mut |_, _| {});
         self.requests
     }

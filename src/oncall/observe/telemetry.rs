@@ -65,7 +65,7 @@ impl Telemetry {
     pub fn leader(&self) -> Option<Node> {
         self.system
             .nodes()
-            .filter(|node| self.node(*node).vitals.is_some_and(|vitals| vitals.role.leads()))
+            .filter(|node| self.node(*node).vitals.is_some_and(|vitals| vitals.role.is_leading()))
             .exactly_one()
             .ok()
     }

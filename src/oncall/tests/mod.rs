@@ -51,7 +51,7 @@ fn the_dashboard_names_nodes_and_zones_as_the_scenario_does() {
         let (names, places) = (Names::of(&scenario), locations_and_versions(&scenario));
         assert_eq!(system.nodes().count(), places.len());
         for node in system.nodes() {
-            assert_eq!(names.tell(&node.address().to_string()), system.name(node));
+            assert_eq!(names.substitute_names(&node.address().to_string()), system.name(node));
             assert_eq!(places[node.0].zone, system.zone(node));
         }
         assert_eq!(scenario.bounds.on_time, SLO);

@@ -134,16 +134,21 @@ impl Accountability {
     fn track_disruptions(&mut self, record: &Record) {
         match (&record.what, record.who) {
             // A fault takes effect. Assume that any but a Byzantine one may disrupt communication.
-            (EventKind::Pulled { fault, .. }, _) if newly_byzantine(record).is_empty() => {
+            (EventKind::PrimitiveApplied { fault, .. }, _)
+                if newly_byzantine(record).is_empty() =>
+            {
                 self.disruptive_faults.insert(*fault);
             }
             (EventKind::Healed(fault), _) => {
                 self.disruptive_faults.remove(fault);
             }
-            (EventKind::Life(ProcessState::Up), Some(node)) => {
+            (EventKind::StateChanged(ProcessState::Up), Some(node)) => {
                 self.stopped_nodes.remove(&node);
             }
-            (EventKind::Life(state @ (ProcessState::Paused | ProcessState::Down)), Some(node)) => {
+            (
+                EventKind::StateChanged(state @ (ProcessState::Paused | ProcessState::Down)),
+                Some(node),
+            ) => {
                 self.stopped_nodes.insert(node, *state);
             }
             _ => {}

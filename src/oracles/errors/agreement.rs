@@ -63,7 +63,7 @@ impl Oracle for AgreementOracle {
         }
         self.reported_slots.insert(slot);
 
-        let first_node = first.by;
+        let first_node = first.first_node;
         let [old, new] = describe_distinctly(first.entry, entry, describe_entry);
         // Use Raft's terms if the oracle runs as "state machine safety".
         let text = if self.kind.property == KIND.property {

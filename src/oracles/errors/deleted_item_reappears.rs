@@ -59,7 +59,7 @@ impl Oracle for Resurrection {
         let Some(node) = record.who else { return };
         match &record.what {
             // A node reports one version when it stores it, and all of them after a restart.
-            EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+            EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
                 self.check_stored_version(record, node, stored, out);
             }
             EventKind::Noted(ProtocolEvent::Found(recovered)) => {

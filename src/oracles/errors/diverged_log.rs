@@ -99,7 +99,7 @@ impl Oracle for DivergedLog {
                 }
             }
             // A crashed node does not count as divergent. It is checked again when it restarts.
-            EventKind::Life(ProcessState::Down) => {
+            EventKind::StateChanged(ProcessState::Down) => {
                 self.suffixes.remove(&node);
                 self.check_log(record, truth, node, out);
             }
@@ -118,11 +118,11 @@ impl DivergedLog {
         self.suffixes.remove(&node);
 
         let Some((term, election)) = truth.last_led() else { return };
-        let leader = election.by;
+        let leader = election.leader;
         let Some(leader_state) = truth.member(leader) else { return };
         let Some(member) = truth.member(node) else { return };
         let is_still_leader = leader_state.role == Role::Leader && leader_state.epoch == term;
-        if !is_still_leader || node == leader || !member.lives() {
+        if !is_still_leader || node == leader || !member.is_alive() {
             return;
         }
 
@@ -154,7 +154,7 @@ impl DivergedLog {
         let conflicts_with_commit = log.matching_prefix_len() < log.len().min(committed_len);
         let suffix = self.suffixes.get(&node);
 
-        let is_divergent = member.lives() && (conflicts_with_commit || suffix.is_some());
+        let is_divergent = member.is_alive() && (conflicts_with_commit || suffix.is_some());
         if !is_divergent {
             if self.divergent.remove(&node) {
                 out.push(KIND.cleared(record, Subject::Node(node)));

@@ -45,7 +45,7 @@ impl Oracle for ElectionSafety {
         };
         let Some(node) = record.who else { return };
         let Some(first_election) = truth.epoch_leader(epoch) else { return };
-        let first_leader = first_election.by;
+        let first_leader = first_election.leader;
         if first_leader == node || self.reported_terms.contains(&epoch) {
             return;
         }

@@ -60,7 +60,7 @@ impl Oracle for FalseAlarm {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         self.clear_ended_alarms(record, truth, out);
         match record.what {
-            EventKind::Client(ClientReport::Judged { node, healthy: false, .. }) => {
+            EventKind::Client(ClientReport::HealthChanged { node, healthy: false, .. }) => {
                 self.check_alarm(record, truth, node, out);
             }
             EventKind::Client(ClientReport::Returned { .. }) => {
@@ -134,7 +134,7 @@ impl FalseAlarm {
         }
         // A monitor takes up to `detection_time` to react, so a fault that was healed within that
         // time still justifies the alarm.
-        let had_recent_fault = truth.held_within(node, now, detection_time);
+        let had_recent_fault = truth.affected_within(node, now, detection_time);
         let gave_wrong_response = self
             .last_response
             .is_some_and(|response| response.monitor == monitor && response.at == now);

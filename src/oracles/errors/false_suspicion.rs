@@ -66,7 +66,7 @@ impl Oracle for FalseSuspicion {
             }
             // A crash or restart ends the node's own suspicions. If it was suspected, the suspicion
             // is no longer false.
-            EventKind::Life(ProcessState::Down) | EventKind::Booted => {
+            EventKind::StateChanged(ProcessState::Down) | EventKind::Booted => {
                 self.clear_all(record, self.suspicions_involving(node), out);
             }
             _ => {}
@@ -91,7 +91,7 @@ impl FalseSuspicion {
         let Some(member) = truth.member(suspect) else { return };
         // It is right to suspect a Byzantine node, although it is running.
         let is_byzantine = !truth.was_never_byzantine(suspect);
-        if !member.lives() || is_byzantine || suspect == observer {
+        if !member.is_alive() || is_byzantine || suspect == observer {
             return;
         }
 
@@ -148,7 +148,7 @@ const MAX_ADDRESS: Address = Address::Client(u16::MAX);
 fn is_obsolete(truth: &GroundTruth, observer: Address, suspect: Address) -> bool {
     truth.member(observer).is_some_and(|member| {
         matches!(member.role, Role::Follower | Role::Leader)
-            && truth.epoch_leader(member.epoch).is_some_and(|election| election.by != suspect)
+            && truth.epoch_leader(member.epoch).is_some_and(|election| election.leader != suspect)
     })
 }
 

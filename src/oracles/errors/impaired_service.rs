@@ -67,10 +67,10 @@ impl Oracle for Impaired {
                 }
             }
             // An impairment ends when the instance reports its recovery, or crashes.
-            EventKind::Noted(ProtocolEvent::Mended { by: reason }) => {
+            EventKind::Noted(ProtocolEvent::Recovered { by: reason }) => {
                 self.impairments.retain(|impairment| *impairment != Impairment { node, reason });
             }
-            EventKind::Life(ProcessState::Down) => {
+            EventKind::StateChanged(ProcessState::Down) => {
                 self.impairments.retain(|impairment| impairment.node != node);
             }
             _ => return,

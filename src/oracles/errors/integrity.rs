@@ -59,7 +59,7 @@ impl Oracle for Integrity {
                 ..
             }) => self.check_read(record, op.key(), *value, out),
             // A node reports one version when it stores it, and all of them after a restart.
-            EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+            EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
                 self.check_stored_version(record, stored, out);
             }
             EventKind::Noted(ProtocolEvent::Found(recovered)) => {

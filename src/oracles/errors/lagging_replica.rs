@@ -64,7 +64,7 @@ impl Oracle for LaggingReplica {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         // A replica's own protocol events and crashes are what can end its lag.
         if !self.lagging.is_empty()
-            && matches!(record.what, EventKind::Noted(_) | EventKind::Life(_))
+            && matches!(record.what, EventKind::Noted(_) | EventKind::StateChanged(_))
         {
             self.clear_if_caught_up(record, truth, out);
         }
@@ -194,7 +194,7 @@ fn has_just_deleted(record: &Record, truth: &GroundTruth, node: Address, index: 
 /// learners are exempt.
 fn is_behind(member: &Member, index: u64) -> bool {
     let is_learner = member.only_listens();
-    member.lives() && !is_learner && member.log.matching_prefix_len() < index
+    member.is_alive() && !is_learner && member.log.matching_prefix_len() < index
 }
 
 #[cfg(test)]

@@ -119,7 +119,7 @@ impl LogMatching {
         let Some(node) = record.who else { return };
         // Some log had a different hash at this index and term. Find the live nodes that still do.
         for (peer, member) in truth.members() {
-            if peer == node || !member.lives() {
+            if peer == node || !member.is_alive() {
                 continue;
             }
             let Some(peer_entry) = member.log.get(index) else { continue };

@@ -59,17 +59,17 @@ impl Oracle for Accuracy {
 
         let Some(node) = record.who else { return };
         match record.what {
-            EventKind::Life(ProcessState::Down) => {
+            EventKind::StateChanged(ProcessState::Down) => {
                 self.crashed.insert(node, None);
             }
             // The first such state after a crash is the restart. Later ones only pause or resume.
-            EventKind::Life(ProcessState::Up | ProcessState::Paused) => {
+            EventKind::StateChanged(ProcessState::Up | ProcessState::Paused) => {
                 if let Some(restarted_at) = self.crashed.get_mut(&node) {
                     restarted_at.get_or_insert(record.at);
                 }
             }
             // `node` has declared `target` dead.
-            EventKind::Noted(ProtocolEvent::Buries(target)) => {
+            EventKind::Noted(ProtocolEvent::DeclaredDead(target)) => {
                 self.check_declared_dead(record, truth, node, target, out);
             }
             _ => {}
@@ -104,7 +104,7 @@ impl Accuracy {
         let is_exempt = target == observer
             || self.byzantine.contains(&target)
             || self.has_restarted_recently(target, record.at);
-        if !member.lives() || is_exempt {
+        if !member.is_alive() || is_exempt {
             return;
         }
 

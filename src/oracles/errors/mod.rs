@@ -39,6 +39,3 @@ pub mod state_machine_safety;
 pub mod two_leaders;
 pub mod unique_prepared_certificate;
 pub mod validity;
-
-#[doc(hidden)]
-pub use crate::compat::modules::oracles_errors::*;

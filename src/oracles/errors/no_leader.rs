@@ -54,7 +54,7 @@ impl Oracle for NoLeader {
         self.is_leaderless = is_leaderless;
 
         if is_leaderless {
-            let text = describe_loss(truth, last_election.by, epoch);
+            let text = describe_loss(truth, last_election.leader, epoch);
             out.push(KIND.raised(record, Subject::World, &[last_election.event, record.id], text));
         } else {
             out.push(KIND.cleared(record, Subject::World));
@@ -74,7 +74,7 @@ fn describe_loss(truth: &GroundTruth, leader: Address, epoch: u64) -> String {
     // claim only that no correct node leads.
     let are_all_roles_known = truth.members().all(|(node, _)| truth.was_never_byzantine(node));
     let qualifier = if are_all_roles_known { "other" } else { "correct" };
-    let term = truth.epoch_word();
+    let term = truth.epoch_name();
     format!("{leader}, the leader of {term} {epoch}, {cause}, and no {qualifier} node leads")
 }
 

@@ -45,7 +45,7 @@ impl Oracle for LockedOut {
                 );
                 out.push(KIND.raised(record, subject, &[record.id], text));
             }
-            EventKind::Noted(ProtocolEvent::Mended { by: LOCKED_OUT }) => {
+            EventKind::Noted(ProtocolEvent::Recovered { by: LOCKED_OUT }) => {
                 out.push(KIND.cleared(record, subject));
             }
             _ => {}

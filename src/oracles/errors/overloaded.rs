@@ -50,7 +50,9 @@ impl Oracle for Overloaded {
                 out.push(KIND.raised(record, Subject::Node(node), &[record.id], text));
             }
             // All connections of a pool are taken.
-            EventKind::Noted(ProtocolEvent::Taken { connections, waiting }) if !was_overloaded => {
+            EventKind::Noted(ProtocolEvent::PoolExhausted { connections, waiting })
+                if !was_overloaded =>
+            {
                 self.overloaded_nodes.push(node);
                 let text = format!(
                     "{node}'s connection pool is exhausted ({connections} in use, {waiting} \
@@ -59,7 +61,8 @@ impl Oracle for Overloaded {
                 out.push(KIND.raised(record, Subject::Node(node), &[record.id], text));
             }
             // The overload ends when the node reports so, or crashes.
-            EventKind::Noted(ProtocolEvent::Relieved) | EventKind::Life(ProcessState::Down)
+            EventKind::Noted(ProtocolEvent::OverloadCleared)
+            | EventKind::StateChanged(ProcessState::Down)
                 if was_overloaded =>
             {
                 self.overloaded_nodes.retain(|other| *other != node);

@@ -55,9 +55,9 @@ impl Oracle for StaleLeader {
             }
             let Some(member) = truth.member(leader) else { continue };
             if self.stale.insert(leader) {
-                let term = truth.epoch_word();
+                let term = truth.epoch_name();
                 let old_epoch = member.epoch;
-                let successor = election.by;
+                let successor = election.leader;
                 let text = format!(
                     "{leader} still acts as the leader of {term} {old_epoch}, but {successor} was \
                      elected in {term} {newest_epoch}"

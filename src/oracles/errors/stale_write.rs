@@ -118,9 +118,9 @@ impl StaleWrite {
 /// believes to be durable.
 fn makes_disk_unreliable(event: &EventKind) -> bool {
     match event {
-        EventKind::Pulled { lever: primitive, .. } => matches!(
+        EventKind::PrimitiveApplied { primitive, .. } => matches!(
             **primitive,
-            FaultPrimitive::Disk { mood: CrashDurability::Wiped, .. }
+            FaultPrimitive::Disk { durability: CrashDurability::Wiped, .. }
                 | FaultPrimitive::Setting { setting: Setting::Flush { .. }, .. }
                 | FaultPrimitive::Early { .. }
         ),

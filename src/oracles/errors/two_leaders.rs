@@ -85,7 +85,7 @@ impl TwoLeaders {
                 continue;
             }
 
-            let term = truth.epoch_word();
+            let term = truth.epoch_name();
             let epoch = leader_state.epoch;
             let rival_epoch = rival_state.epoch;
             let text = if rival_epoch == epoch {
@@ -109,7 +109,7 @@ pub(super) const fn changes_leaders(event: &EventKind) -> bool {
     matches!(
         event,
         EventKind::Noted(ProtocolEvent::Role { .. })
-            | EventKind::Life(ProcessState::Down)
+            | EventKind::StateChanged(ProcessState::Down)
             | EventKind::Booted
     )
 }

@@ -73,13 +73,13 @@ impl Oracle for Available {
         let EventKind::Client(report) = &record.what else { return };
         let Some(request) = truth.history().just_completed() else { return };
         match *report {
-            ClientReport::GaveUp { call, op } => {
+            ClientReport::Abandoned { call, op } => {
                 let waited = record.at.since(request.called_at);
                 // A client can also give up before its deadline, which is not a timeout.
                 let verb = if waited >= self.deadline { "timed out" } else { "failed" };
                 let text = format!("request {call} ({op}) {verb} after {}", format_rounded(waited));
                 let (client, serial) = request.call;
-                let evidence = [request.called, record.id];
+                let evidence = [request.invocation, record.id];
                 out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
             }
             ClientReport::Returned { op: Op::Write { .. }, outcome, .. } => {
@@ -128,7 +128,7 @@ impl Available {
                 write.op,
                 format_rounded(duration)
             );
-            let evidence = [write.called, write.witness()];
+            let evidence = [write.invocation, write.witness()];
             out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
         }
     }

@@ -92,7 +92,7 @@ impl Oracle for Durable {
                     self.report(record, request, &[event, record.id], &cause, out);
                 }
             }
-            EventKind::Client(ClientReport::GaveUp { call, .. }) => {
+            EventKind::Client(ClientReport::Abandoned { call, .. }) => {
                 self.displaced.remove(&(call.client, call.serial));
             }
             _ => {}
@@ -127,7 +127,7 @@ impl Durable {
             |(slot, decision)| log.get(*slot).is_none_or(|entry| entry.slot != decision.entry),
         );
         for (slot, decision) in lost.take(REPORTED_WRITES_MAX) {
-            let term = truth.epoch_word();
+            let term = truth.epoch_name();
             let cause =
                 format!("{leader}, the leader of {term} {epoch}, lacks it (log entry {slot})");
             self.report_if_acknowledged(record, decision, &cause, out);

@@ -73,7 +73,7 @@ impl Oracle for LatencySlo {
         let Some(completed) = truth.history().just_completed() else { return };
         // The request has ended, with or without a response. `pending` is sorted by record ID.
         let position =
-            self.pending.binary_search_by_key(&completed.called, |request| request.event);
+            self.pending.binary_search_by_key(&completed.invocation, |request| request.event);
         if let Ok(position) = position {
             self.pending.remove(position);
         }
@@ -85,7 +85,7 @@ impl Oracle for LatencySlo {
         if latency > self.slo {
             let (client, serial) = completed.call;
             let text = format!("request {call} ({op}) took {}", format_with_slo(latency, self.slo));
-            let evidence = [completed.called, record.id];
+            let evidence = [completed.invocation, record.id];
             out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
         }
     }
@@ -95,7 +95,7 @@ impl Oracle for LatencySlo {
     }
 
     /// Returns a finding for the oldest pending request, if it has waited for longer than the SLO.
-    fn unended(&self, now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
         let PendingRequest { call, op, sent_at, event } = *self.pending.front()?;
         let waited = now.since(sent_at);
         if waited <= self.slo {

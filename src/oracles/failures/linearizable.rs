@@ -80,7 +80,7 @@ impl Oracle for Linearizable {
                     request_id: call.key(),
                     op,
                     outcome,
-                    request_event: request.called,
+                    request_event: request.invocation,
                     at: record.at,
                     event: record.id,
                 };
@@ -112,7 +112,7 @@ pub fn check(history: &[Operation]) -> Result<(), Box<Finding>> {
     // Replay the starts and ends of the operations in trace order, as `observe` would see them.
     let mut endpoints = Vec::with_capacity(history.len() * 2);
     for operation in history {
-        endpoints.push(Endpoint { event: operation.called, is_end: false, operation });
+        endpoints.push(Endpoint { event: operation.invocation, is_end: false, operation });
         if let Some(event) = operation.ended {
             endpoints.push(Endpoint { event, is_end: true, operation });
         }
@@ -121,12 +121,12 @@ pub fn check(history: &[Operation]) -> Result<(), Box<Finding>> {
 
     let mut oracle = Linearizable::default();
     for Endpoint { event, is_end, operation } in endpoints {
-        let Operation { call: (client, serial), op, called: request_event, .. } = *operation;
+        let Operation { call: (client, serial), op, invocation: request_event, .. } = *operation;
         // The key ignores the attempt, so any attempt number will do.
         let request_id = CallId { client, serial, attempt: 1 }.key();
         if !is_end {
             oracle.record_request(request_id, op, event);
-        } else if let Some((at, outcome)) = operation.returned {
+        } else if let Some((at, outcome)) = operation.response {
             let response = Response { request_id, op, outcome, request_event, at, event };
             if let Some(finding) = oracle.check_response(response) {
                 return Err(Box::new(finding));

@@ -15,6 +15,3 @@ pub mod no_lost_write;
 pub(crate) mod order_delivery;
 pub mod regular_register;
 pub mod windowed_slos;
-
-#[doc(hidden)]
-pub use crate::compat::modules::oracles_failures::*;

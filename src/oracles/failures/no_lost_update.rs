@@ -83,7 +83,7 @@ struct UnstoredWrite {
 #[derive(Clone, Debug, Default)]
 struct NoLostUpdate {
     /// The versions under which each value has been stored. A value identifies its write.
-    versions: OrdMap<u64, SmallVec<[Version; 1]>>,
+    versions: OrdMap<u64, SmallVec<Version, 1>>,
     /// For each key, the highest-versioned write as of each acknowledgement, oldest first.
     acked: OrdMap<u64, Vector<AckedWrite>>,
     /// For each replica, the version that it stores of each key.
@@ -110,7 +110,7 @@ impl Oracle for NoLostUpdate {
         }
 
         match (&record.what, record.who) {
-            (EventKind::Noted(ProtocolEvent::Holds(stored)), Some(node)) => {
+            (EventKind::Noted(ProtocolEvent::ValueStored(stored)), Some(node)) => {
                 self.record_stored_version(node, stored);
             }
             // A restarted replica lists all that it has recovered, which replaces what it stored.
@@ -193,7 +193,7 @@ impl NoLostUpdate {
                 "write {client}#{serial} was acknowledged, but is lost: the older write \
                  {earlier_client}#{earlier_serial} has a higher timestamp"
             );
-            let evidence = [earlier.ack_event, write.called, record.id];
+            let evidence = [earlier.ack_event, write.invocation, record.id];
             out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
         }
 
@@ -231,7 +231,7 @@ impl NoLostUpdate {
                 request: write.call,
                 value,
                 earlier,
-                request_event: write.called,
+                request_event: write.invocation,
                 acked_at: record.at,
                 ack_event: record.id,
             });

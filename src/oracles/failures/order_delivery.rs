@@ -128,7 +128,7 @@ impl Oracle for OrderDelivery {
         Box::new(self.clone())
     }
 
-    fn unended(&self, now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
         self.oldest_overdue(now).map(|(number, lost)| lost.finding(number, now, lost.ack_event))
     }
 }

@@ -144,7 +144,7 @@ impl RegularRegister {
                 "{call} read {stale} from k{key}, but {} had already been written",
                 format_value(latest.value)
             );
-            let evidence = [latest.event, request.called, record.id];
+            let evidence = [latest.event, request.invocation, record.id];
             out.push(KIND.raised(record, subject, &evidence, text));
         }
     }

@@ -276,17 +276,17 @@ impl Oracle for ServiceLevel {
     }
 
     /// Returns a finding if the success rate is too low once overdue requests count as failed.
-    fn unended_in(&self, truth: &GroundTruth, now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, truth: &GroundTruth, now: Instant) -> Option<Finding> {
         if self.criterion != Criterion::Success {
             return None;
         }
         let history = truth.history();
-        let first_overdue = history.overdue(now).map(|request| request.called).min()?;
+        let first_overdue = history.overdue(now).map(|request| request.invocation).min()?;
 
         // Add the overdue requests to a copy of the windows, because they may still succeed.
         let mut with_overdue = self.clone();
         for request in history.overdue(now) {
-            let sample = Sample { ended_at: now, event: request.called, is_bad: true };
+            let sample = Sample { ended_at: now, event: request.invocation, is_bad: true };
             with_overdue.push(sample, Some(request));
         }
 
@@ -318,7 +318,7 @@ impl ServiceLevel {
     fn classify(&mut self, report: &ClientReport, truth: &GroundTruth) -> Option<bool> {
         match (self.criterion, report) {
             (Criterion::Success, ClientReport::Returned { .. }) => Some(false),
-            (Criterion::Success, ClientReport::GaveUp { .. }) => Some(true),
+            (Criterion::Success, ClientReport::Abandoned { .. }) => Some(true),
             (Criterion::Complete, ClientReport::Returned { outcome, .. }) => {
                 Some(*outcome == Outcome::IN_PART)
             }
@@ -337,7 +337,7 @@ impl ServiceLevel {
             self.baseline_latency.freeze();
         }
         let request = truth.history().just_completed()?;
-        let (responded_at, _) = request.returned?;
+        let (responded_at, _) = request.response?;
         let latency = responded_at.since(request.called_at);
         self.baseline_latency.record(latency);
         let exceeds_baseline = self.baseline_latency.is_exceeded(latency);

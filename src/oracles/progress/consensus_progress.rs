@@ -109,14 +109,14 @@ impl Oracle for ConsensusProgress {
     }
 
     /// Returns a stall that has arisen since the last record, only because time has passed.
-    fn unended(&self, now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
         let start = self.stall_start(now)?;
         let text = self.describe_stall(start);
         Some(KIND.finding(now, start.event, Subject::World, &[start.event], text))
     }
 
     /// Once the cluster has failed to recover, a more recent fault no longer excuses a stall.
-    fn unforgiven(&self, _: Instant) -> bool {
+    fn stalled_during_recovery(&self, _: Instant) -> bool {
         self.missed_recovery
     }
 
@@ -183,7 +183,7 @@ impl ConsensusProgress {
         let EventKind::Client(report) = &record.what else { return false };
         match *report {
             ClientReport::Called { op, .. } => self.pending_for(op).record_request(record),
-            ClientReport::GaveUp { op, .. } => self.pending_for(op).record_failure(record.at),
+            ClientReport::Abandoned { op, .. } => self.pending_for(op).record_failure(record.at),
             ClientReport::Returned { op, outcome, .. } if truth.is_rejection(outcome) => {
                 let pending = self.pending_for(op);
                 pending.record_failure(record.at);
@@ -239,7 +239,7 @@ impl ConsensusProgress {
 /// that timed out has no `returned` value.
 fn just_failed(truth: &GroundTruth) -> Option<&Operation> {
     let request = truth.history().just_completed()?;
-    let has_failed = request.returned.is_none_or(|(_, outcome)| truth.is_rejection(outcome));
+    let has_failed = request.response.is_none_or(|(_, outcome)| truth.is_rejection(outcome));
     has_failed.then_some(request)
 }
 

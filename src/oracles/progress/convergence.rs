@@ -114,7 +114,7 @@ impl Oracle for Convergence {
     }
 
     /// Returns a violation that has arisen since the last record, only because time has passed.
-    fn unended(&self, now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
         let (lag, text) = if let Some(lag) = self.overdue_lags(now).next() {
             (lag, self.describe_lag(lag))
         } else {
@@ -126,7 +126,7 @@ impl Oracle for Convergence {
     }
 
     /// Once the cluster has failed to recover, a more recent fault no longer excuses a stall.
-    fn unforgiven(&self, _: Instant) -> bool {
+    fn stalled_during_recovery(&self, _: Instant) -> bool {
         self.missed_recovery
     }
 
@@ -279,7 +279,7 @@ impl Convergence {
 
         match (&record.what, record.who) {
             // The replica has stored a new version.
-            (EventKind::Noted(ProtocolEvent::Holds(stored)), Some(replica)) => {
+            (EventKind::Noted(ProtocolEvent::ValueStored(stored)), Some(replica)) => {
                 let (_, writer) = stored.version;
                 self.partition_detector.record_write(replica, writer, record.at);
                 self.record_stored(record, replica, stored, out);
@@ -289,7 +289,7 @@ impl Convergence {
                 self.partition_detector.record_write(replica, writer, record.at);
             }
             // The replica has crashed, paused, restarted or resumed.
-            (EventKind::Life(process_state), Some(replica)) if replica.is_node() => {
+            (EventKind::StateChanged(process_state), Some(replica)) if replica.is_node() => {
                 self.partition_detector.record_up(replica, record.at);
                 self.on_process_state(record, replica, *process_state, out);
                 if *process_state == ProcessState::Down {
@@ -430,7 +430,7 @@ fn recovered_versions(record: &Record, replica: Address) -> &[StoredVersion] {
 }
 
 fn is_alive(truth: &GroundTruth, node: Address) -> bool {
-    truth.member(node).is_some_and(Member::lives)
+    truth.member(node).is_some_and(Member::is_alive)
 }
 
 #[cfg(test)]

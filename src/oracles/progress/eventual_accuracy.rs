@@ -114,7 +114,7 @@ impl Oracle for EventualAccuracy {
     }
 
     /// Once the cluster has failed to recover, a more recent fault no longer excuses a stall.
-    fn unforgiven(&self, _: Instant) -> bool {
+    fn stalled_during_recovery(&self, _: Instant) -> bool {
         self.missed_recovery
     }
 
@@ -123,7 +123,7 @@ impl Oracle for EventualAccuracy {
     }
 
     /// Returns the finding to cite if the run ends at `now` and none has been raised.
-    fn unended(&self, now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
         if !self.stalled(now) {
             return None;
         }
@@ -169,7 +169,7 @@ impl EventualAccuracy {
                 self.suspicions.remove(&(node, *suspect));
             }
             // A node forgets its suspicions when it crashes or boots.
-            EventKind::Life(ProcessState::Down) | EventKind::Booted => {
+            EventKind::StateChanged(ProcessState::Down) | EventKind::Booted => {
                 self.suspicions.retain(|(observer, _), _| *observer != node);
             }
             _ => {}

@@ -144,14 +144,14 @@ impl Oracle for EventualDelivery {
     }
 
     /// Returns a violation that has arisen since the last record, only because time has passed.
-    fn unended(&self, now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
         let update = self.find_undelivered(self.partitioned_key(now), now)?;
         let text = self.describe(update);
         Some(KIND.finding(now, update.event, Subject::Key(update.key), &[update.event], text))
     }
 
     /// Once the cluster has failed to recover, a more recent fault no longer excuses a stall.
-    fn unforgiven(&self, _: Instant) -> bool {
+    fn stalled_during_recovery(&self, _: Instant) -> bool {
         self.missed_recovery
     }
 
@@ -195,7 +195,7 @@ impl EventualDelivery {
 
     fn apply(&mut self, record: &Record, truth: &GroundTruth) {
         self.blocking.observe(record, truth, self.deliveries.running_count());
-        if matches!(record.what, EventKind::Healed(_) | EventKind::Life(_)) {
+        if matches!(record.what, EventKind::Healed(_) | EventKind::StateChanged(_)) {
             self.one_way_detector.reset();
         }
         for node in newly_byzantine(record) {
@@ -217,7 +217,7 @@ impl EventualDelivery {
     fn on_node_event(&mut self, record: &Record, node: Address) {
         match &record.what {
             // The node has stored a new version.
-            EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+            EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
                 self.record_arrival(node, stored, record.at);
                 self.deliveries.record_stored(record, node, stored);
             }
@@ -230,7 +230,7 @@ impl EventualDelivery {
                     self.deliveries.record_stored(record, node, stored);
                 }
             }
-            EventKind::Life(state) => self.on_process_state(node, *state, record.at),
+            EventKind::StateChanged(state) => self.on_process_state(node, *state, record.at),
             _ => {}
         }
     }

@@ -113,7 +113,7 @@ impl Oracle for Completeness {
     }
 
     /// Returns a violation that has arisen since the last record, only because time has passed.
-    fn unended(&self, now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
         let (target, crash) = self.oldest_overdue(now)?;
         Some(KIND.finding(now, crash, Subject::Node(target), &[crash], self.describe(target)))
     }
@@ -123,7 +123,7 @@ impl Oracle for Completeness {
     }
 
     /// Once the cluster has failed to recover, a more recent fault no longer excuses a stall.
-    fn unforgiven(&self, _: Instant) -> bool {
+    fn stalled_during_recovery(&self, _: Instant) -> bool {
         self.missed_recovery
     }
 }
@@ -148,7 +148,7 @@ impl Completeness {
         match (&record.what, record.who) {
             // `Buries` means that the observer declares the target dead. If it later trusts the
             // target, or merely suspects it, the declaration no longer counts.
-            (EventKind::Noted(ProtocolEvent::Buries(target)), Some(observer)) => {
+            (EventKind::Noted(ProtocolEvent::DeclaredDead(target)), Some(observer)) => {
                 self.declare_dead(observer, *target, now);
             }
             (
@@ -157,7 +157,7 @@ impl Completeness {
             ) => {
                 self.retract_declaration(observer, *target, now);
             }
-            (EventKind::Life(process_state), Some(node)) => {
+            (EventKind::StateChanged(process_state), Some(node)) => {
                 self.on_process_state(record, node, *process_state);
             }
             _ => self.exclude_byzantine_nodes(newly_byzantine(record), now),

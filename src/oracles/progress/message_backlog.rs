@@ -62,7 +62,9 @@ impl Oracle for MessageBacklog {
                 let text = describe(queue, cause);
                 out.push(KIND.raised(record, Subject::Node(queue), &[record.id], text));
             }
-            ProtocolEvent::Mended { by: cause } if was_impaired && VIOLATIONS.contains(cause) => {
+            ProtocolEvent::Recovered { by: cause }
+                if was_impaired && VIOLATIONS.contains(cause) =>
+            {
                 self.impaired_queues.retain(|other| *other != queue);
                 out.push(KIND.cleared(record, Subject::Node(queue)));
             }

@@ -122,9 +122,9 @@ impl Oracle for Metastable {
             // A fault starts, applies a step (`Pulled`) or ends, or a process changes state
             // (`Life`).
             EventKind::Injected(_)
-            | EventKind::Pulled { .. }
+            | EventKind::PrimitiveApplied { .. }
             | EventKind::Healed(_)
-            | EventKind::Life(_) => self.update_conditions(record, truth),
+            | EventKind::StateChanged(_) => self.update_conditions(record, truth),
             _ => {}
         }
     }
@@ -205,14 +205,14 @@ impl Metastable {
                 let attempts = Attempts { count: earlier_count + 1, latest: call.attempt };
                 self.retried.insert(request, attempts);
             }
-            ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. } => {
+            ClientReport::Returned { call, .. } | ClientReport::Abandoned { call, .. } => {
                 let attempts = self.retried.remove(&(call.client, call.serial));
                 bucket.ended += 1;
                 bucket.attempts_of_ended += attempts.map_or(1, |attempts| attempts.count);
             }
             _ => {}
         }
-        if let ClientReport::GaveUp { .. } = report {
+        if let ClientReport::Abandoned { .. } = report {
             self.last_timeout = Some(record.id);
         }
     }
@@ -331,7 +331,7 @@ impl Metastable {
     /// Restarts the grace period if `record` changes the active faults or the stopped nodes.
     fn update_conditions(&mut self, record: &Record, truth: &GroundTruth) {
         // A crash empties the node's queue.
-        if let EventKind::Life(ProcessState::Down) = record.what
+        if let EventKind::StateChanged(ProcessState::Down) = record.what
             && let Some(node) = record.who
         {
             self.instances.clear_full_queue(node);

@@ -26,8 +26,6 @@ pub mod suspects_failing_service;
 
 use itertools::Itertools;
 
-#[doc(hidden)]
-pub use crate::compat::modules::oracles_progress::*;
 use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, Record, Span};
 
 /// How long a symptom, such as a failed request, counts as recent. Symptoms that are closer
@@ -52,7 +50,7 @@ impl TimedEvent {
 
 /// Returns whether a fault ends at `record`, or a node restarts or resumes.
 const fn is_recovery(record: &Record) -> bool {
-    matches!(record.what, EventKind::Healed(_) | EventKind::Life(ProcessState::Up))
+    matches!(record.what, EventKind::Healed(_) | EventKind::StateChanged(ProcessState::Up))
 }
 
 /// Lists nodes for a finding: `n2, n3`, or `n1, n2, n3, n4, n5, …` if there are too many.

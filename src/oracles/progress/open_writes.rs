@@ -72,7 +72,9 @@ impl OpenWrites {
                 let write = OpenWrite { value: *value, oldest_attempt: None };
                 self.writes.insert((*key, call.key()), write);
             }
-            EventKind::Noted(ProtocolEvent::Holds(stored)) => self.record_stored(record, stored),
+            EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
+                self.record_stored(record, stored)
+            }
             EventKind::Client(ClientReport::Returned { call, op, outcome }) => {
                 let write = self.writes.remove(&(op.key(), call.key()))?;
                 if *outcome == Outcome::Written {
@@ -82,7 +84,7 @@ impl OpenWrites {
                     });
                 }
             }
-            EventKind::Client(ClientReport::GaveUp { call, op }) => {
+            EventKind::Client(ClientReport::Abandoned { call, op }) => {
                 self.writes.remove(&(op.key(), call.key()));
             }
             _ => {}

@@ -97,7 +97,7 @@ impl Oracle for StrongCompleteness {
     }
 
     /// Returns a violation that has arisen since the last record, only because time has passed.
-    fn unended(&self, now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
         let missing = self.overdue(now).next()?;
         let subject = Subject::Pair(missing.observer, missing.target);
         let crash = missing.crash.event;
@@ -191,7 +191,7 @@ impl StrongCompleteness {
                     self.observers.entry(node).or_insert(record.at);
                 }
             }
-            EventKind::Life(process_state) if node.is_node() => {
+            EventKind::StateChanged(process_state) if node.is_node() => {
                 self.on_process_state(record, node, *process_state, out);
             }
             _ => {}

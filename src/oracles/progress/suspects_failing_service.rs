@@ -102,10 +102,12 @@ impl Oracle for ServiceCompleteness {
                 self.suspicions.remove(&(node, *target));
             }
             // A node forgets its suspicions when it crashes or boots.
-            (EventKind::Life(ProcessState::Down) | EventKind::Booted, Some(node)) => {
+            (EventKind::StateChanged(ProcessState::Down) | EventKind::Booted, Some(node)) => {
                 self.suspicions.retain(|(observer, _)| *observer != node);
             }
-            (EventKind::Client(ClientReport::GaveUp { .. }), _) if self.suspicions.is_empty() => {
+            (EventKind::Client(ClientReport::Abandoned { .. }), _)
+                if self.suspicions.is_empty() =>
+            {
                 self.record_failed_request(record, out);
             }
             _ => {}

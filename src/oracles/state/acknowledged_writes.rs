@@ -84,7 +84,9 @@ impl AcknowledgedWrites {
             EventKind::Client(report) if matches!(record.who, Some(Address::Client(_))) => {
                 self.observe_client(record, *report);
             }
-            EventKind::Noted(ProtocolEvent::Holds(stored)) => self.observe_version(record, stored),
+            EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
+                self.observe_version(record, stored)
+            }
             EventKind::Missing(values) => {
                 let mut lost = Vec::new();
                 for missing in values.iter() {

@@ -23,9 +23,9 @@ pub struct Operation {
     /// Invocation time.
     pub called_at: Instant,
     /// ID of the invocation record.
-    pub called: EventId,
+    pub invocation: EventId,
     /// Response time and outcome. `None` if the request is pending or timed out.
-    pub returned: Option<(Instant, Outcome)>,
+    pub response: Option<(Instant, Outcome)>,
     /// ID of the completion record (response or timeout). `None` while the request is pending.
     pub ended: Option<EventId>,
     /// The log slot in which the request was first decided, if known.
@@ -35,7 +35,7 @@ pub struct Operation {
 impl Operation {
     /// Returns the record to cite as evidence: the completion, or the invocation if still pending.
     pub fn witness(&self) -> EventId {
-        self.ended.unwrap_or(self.called)
+        self.ended.unwrap_or(self.invocation)
     }
 }
 
@@ -74,23 +74,23 @@ impl History {
                 self.open.insert(call.key(), pending_operation(record, call, op));
             }
             ClientReport::Retried { .. }
-            | ClientReport::Spared { .. }
+            | ClientReport::Suppressed { .. }
             | ClientReport::Circuit { .. }
             | ClientReport::Saw(_)
             | ClientReport::Avoided { .. }
             | ClientReport::Watches { .. }
-            | ClientReport::Judged { .. } => {}
+            | ClientReport::HealthChanged { .. } => {}
             ClientReport::Returned { call, outcome, .. } => {
                 self.close(record, call, Some((record.at, outcome)));
             }
-            ClientReport::GaveUp { call, .. } => self.close(record, call, None),
+            ClientReport::Abandoned { call, .. } => self.close(record, call, None),
         }
     }
 
-    fn close(&mut self, record: &Record, call: CallId, returned: Option<(Instant, Outcome)>) {
+    fn close(&mut self, record: &Record, call: CallId, response: Option<(Instant, Outcome)>) {
         let Some(open) = self.open.remove(&call.key()) else { return };
-        let ended = Operation { returned, ended: Some(record.id), ..open };
-        match returned {
+        let ended = Operation { response, ended: Some(record.id), ..open };
+        match response {
             Some((at, _)) => {
                 self.totals.answered += 1;
                 self.totals.slowest = self.totals.slowest.max(at.since(open.called_at));
@@ -158,7 +158,7 @@ impl History {
             }
         }
         operations.extend(history.open.values());
-        operations.sort_by_key(|operation| operation.called);
+        operations.sort_by_key(|operation| operation.invocation);
         operations
     }
 }
@@ -168,8 +168,8 @@ fn pending_operation(record: &Record, call: CallId, op: Op) -> Operation {
         call: (call.client, call.serial),
         op,
         called_at: record.at,
-        called: record.id,
-        returned: None,
+        invocation: record.id,
+        response: None,
         ended: None,
         slot: None,
     }

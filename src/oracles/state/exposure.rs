@@ -50,10 +50,10 @@ impl Exposure {
             (EventKind::Client(report), Some(Address::Client(_))) => {
                 self.observe_client(*report, truth);
             }
-            (EventKind::Life(ProcessState::Down), _) => {
+            (EventKind::StateChanged(ProcessState::Down), _) => {
                 self.first_crash.get_or_insert(record.at);
             }
-            (EventKind::Pulled { .. }, _) => self.has_fault = true,
+            (EventKind::PrimitiveApplied { .. }, _) => self.has_fault = true,
             (EventKind::Healed(_), _) => {
                 self.first_repair.get_or_insert(record.at);
             }
@@ -100,10 +100,10 @@ impl Exposure {
                 self.has_lieutenants_decision |= role == Some(Role::Participant);
             }
             ProtocolEvent::Accuses { .. } => self.has_dispute = true,
-            ProtocolEvent::Holds(_) => self.has_value = true,
+            ProtocolEvent::ValueStored(_) => self.has_value = true,
             ProtocolEvent::TransactionVoted { .. } => self.has_transaction_vote = true,
             ProtocolEvent::TransactionEnded { .. } => self.has_transaction_outcome = true,
-            ProtocolEvent::Suspects(peer) | ProtocolEvent::Buries(peer) => {
+            ProtocolEvent::Suspects(peer) | ProtocolEvent::DeclaredDead(peer) => {
                 self.has_detected_crash |= truth.member(*peer).is_some_and(Member::is_crashed);
             }
             _ => {}

@@ -19,8 +19,6 @@ use super::exposure::Exposure;
 use super::log_tracker::{Decision, Entry, Log, LogTracker};
 use super::observed_health::ObservedHealth;
 use super::scenario_facts::ScenarioFacts;
-#[doc(hidden)]
-pub use crate::compat::types::oracles_state_ground_truth::*;
 use crate::oracles::Bounds;
 use crate::oracles::misbehaviour::newly_byzantine;
 use crate::sim::collections::SmallMap;
@@ -33,7 +31,7 @@ use crate::sim::{
 #[derive(Clone, Debug, Default)]
 pub struct Member {
     /// Whether the process is running, paused or crashed.
-    pub life: ProcessState,
+    pub process_state: ProcessState,
     /// The event of the last process state change.
     pub changed: EventId,
     /// The role that the node last reported, or `Follower` if it has crashed.
@@ -54,21 +52,21 @@ pub struct Member {
 
 impl Member {
     /// Returns whether the node is alive, that is, running or paused.
-    pub fn lives(&self) -> bool {
+    pub fn is_alive(&self) -> bool {
         !self.is_crashed()
     }
 
     /// Returns whether the process is running: neither paused nor crashed.
     pub(crate) const fn is_up(&self) -> bool {
-        matches!(self.life, ProcessState::Up)
+        matches!(self.process_state, ProcessState::Up)
     }
 
     pub(crate) const fn is_paused(&self) -> bool {
-        matches!(self.life, ProcessState::Paused)
+        matches!(self.process_state, ProcessState::Paused)
     }
 
     pub(crate) const fn is_crashed(&self) -> bool {
-        matches!(self.life, ProcessState::Down)
+        matches!(self.process_state, ProcessState::Down)
     }
 
     /// Returns whether the node has ever reported a role, such as leader or follower.
@@ -93,7 +91,7 @@ impl Member {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct EpochLeader {
     /// The leader's address.
-    pub by: Address,
+    pub leader: Address,
     /// The trace record at which the node became leader.
     pub event: EventId,
 }
@@ -196,7 +194,7 @@ impl GroundTruth {
     }
 
     /// Returns the protocol's name for an epoch, such as `term` or `view`.
-    pub const fn epoch_word(&self) -> &'static str {
+    pub const fn epoch_name(&self) -> &'static str {
         self.epoch_noun
     }
 
@@ -339,7 +337,7 @@ impl GroundTruth {
 
     /// Returns whether a fault affects `node` or one of its links, either now or within the
     /// last `span`.
-    pub fn held_within(&self, node: Address, now: Instant, span: Span) -> bool {
+    pub fn affected_within(&self, node: Address, now: Instant, span: Span) -> bool {
         self.is_faulty(node)
             || self.last_healed.get(&node).is_some_and(|healed_at| now.since(*healed_at) < span)
     }
@@ -390,7 +388,9 @@ impl GroundTruth {
 
         match (&record.what, record.who) {
             (EventKind::Noted(event), Some(node)) => self.on_protocol_event(record, node, event),
-            (EventKind::Life(state), Some(node)) => self.on_process_state(record, node, *state),
+            (EventKind::StateChanged(state), Some(node)) => {
+                self.on_process_state(record, node, *state)
+            }
             (EventKind::Booted, Some(node)) => self.on_boot(node),
             (EventKind::Client(report), _) => self.on_client_report(record, report),
             (EventKind::Injected(fault), _) => {
@@ -398,7 +398,7 @@ impl GroundTruth {
                 self.update_stability(record.at);
             }
             // A fault has applied one of its primitives (single effects), such as a cut link.
-            (EventKind::Pulled { fault, lever: primitive }, _) => {
+            (EventKind::PrimitiveApplied { fault, primitive }, _) => {
                 self.byzantine.extend(newly_byzantine(record));
                 self.record_affected_nodes(*fault, primitive);
                 self.update_stability(record.at);
@@ -469,7 +469,7 @@ impl GroundTruth {
         let Some(member) = self.member_mut(node) else { return };
         let was_running = member.is_up();
         let is_running = state == ProcessState::Up;
-        member.life = state;
+        member.process_state = state;
         member.changed = record.id;
         if state == ProcessState::Down {
             member.has_booted = true;
@@ -570,7 +570,9 @@ impl GroundTruth {
         self.current_leaders.retain(|leader| *leader != node);
         if role.is_leader_or_primary() {
             self.current_leaders.push(node);
-            self.epoch_leaders.entry(epoch).or_insert(EpochLeader { by: node, event: record.id });
+            self.epoch_leaders
+                .entry(epoch)
+                .or_insert(EpochLeader { leader: node, event: record.id });
         }
     }
 

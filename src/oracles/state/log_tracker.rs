@@ -16,8 +16,6 @@
 
 use std::collections::BTreeMap;
 
-#[doc(hidden)]
-pub use crate::compat::types::oracles_state_log_tracker::*;
 use crate::sim::collections::ChunkedList;
 use crate::sim::rng::mix;
 use crate::sim::{Address, EventId, Slot};
@@ -154,7 +152,7 @@ pub struct Decision {
     /// The decided value and its epoch.
     pub entry: Slot,
     /// The first node to learn the decision.
-    pub by: Address,
+    pub first_node: Address,
     /// The epoch in which the first node learned the decision.
     pub epoch: u64,
     /// The trace record of the decision.
@@ -169,8 +167,8 @@ pub struct Decision {
 
 impl Decision {
     /// Creates an unacknowledged decision.
-    pub(crate) fn new(entry: Slot, by: Address, epoch: u64, event: EventId) -> Decision {
-        Decision { entry, by, epoch, event, acknowledged: None, cumulative_hash: 0 }
+    pub(crate) fn new(entry: Slot, first_node: Address, epoch: u64, event: EventId) -> Decision {
+        Decision { entry, first_node, epoch, event, acknowledged: None, cumulative_hash: 0 }
     }
 }
 

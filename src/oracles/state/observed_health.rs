@@ -16,8 +16,6 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-#[doc(hidden)]
-pub use crate::compat::types::oracles_state_observed_health::*;
 use crate::oracles::failures::windowed_slos::BaselineLatency;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Instant, Record, Sample, Span};
 
@@ -36,7 +34,7 @@ pub const BAD_PERCENT: u32 = 1;
 pub enum Cell {
     /// Both users and the monitor see the node as healthy: there is no fault, or it is latent.
     #[default]
-    Well,
+    Healthy,
     /// Healthy to users, unhealthy to the monitor: a false alarm or a masked fault.
     Alarm,
     /// Unhealthy to users, healthy to the monitor: a gray failure.
@@ -47,11 +45,11 @@ pub enum Cell {
 
 impl Cell {
     /// All four health states, in the order of the table in Huang et al. 2017.
-    pub const ALL: [Cell; 4] = [Cell::Well, Cell::Alarm, Cell::Gray, Cell::Detected];
+    pub const ALL: [Cell; 4] = [Cell::Healthy, Cell::Alarm, Cell::Gray, Cell::Detected];
 
     const fn of(unhealthy_to_users: bool, unhealthy_to_monitor: bool) -> Cell {
         match (unhealthy_to_users, unhealthy_to_monitor) {
-            (false, false) => Cell::Well,
+            (false, false) => Cell::Healthy,
             (false, true) => Cell::Alarm,
             (true, false) => Cell::Gray,
             (true, true) => Cell::Detected,
@@ -59,9 +57,9 @@ impl Cell {
     }
 
     /// Returns the display label.
-    pub const fn word(self) -> &'static str {
+    pub const fn label(self) -> &'static str {
         match self {
-            Cell::Well => "well",
+            Cell::Healthy => "well",
             Cell::Alarm => "masked or false alarm",
             Cell::Gray => "gray",
             Cell::Detected => "detected",
@@ -81,7 +79,7 @@ pub struct Users {
 impl Users {
     /// Returns whether users see the node as unhealthy, because too many of their recent attempts
     /// were late or unanswered. A node with no traffic counts as healthy.
-    pub const fn find_ill(self) -> bool {
+    pub const fn see_as_unhealthy(self) -> bool {
         self.bad >= BAD_MIN && self.bad as u64 * 100 >= self.all as u64 * BAD_PERCENT as u64
     }
 
@@ -120,7 +118,7 @@ pub struct NodeHealth {
     /// The trace record at which the node entered the current state.
     pub began: EventId,
     /// Whether the monitor considers the node unhealthy.
-    pub ill: bool,
+    pub is_unhealthy: bool,
     /// Time spent in each state before `since`, in the order of `Cell::ALL`.
     time_in_state: [Span; 4],
 }
@@ -259,7 +257,7 @@ impl ObservedHealth {
                 self.record_attempt(record, reporter, sample);
             }
             // A monitor reports a node as healthy or unhealthy.
-            ClientReport::Judged { node, healthy, .. } => {
+            ClientReport::HealthChanged { node, healthy, .. } => {
                 self.expire_attempts(record);
                 self.record_health_check(record, reporter, *node, *healthy);
             }
@@ -288,7 +286,7 @@ impl ObservedHealth {
         let Some(monitor_index) = self.monitor_index(monitor) else { return };
         let Some(node_index) = self.node_index(node) else { return };
         let index = self.health_index(monitor_index, node_index);
-        self.health_records[index].ill = !is_healthy;
+        self.health_records[index].is_unhealthy = !is_healthy;
         self.update_health_states(node_index, record);
     }
 
@@ -348,7 +346,7 @@ impl ObservedHealth {
             let is_unhealthy_to_users = self.is_unhealthy_to_users(monitor, node, attempts);
             let index = self.health_index(monitor_index, node_index);
             let health = &mut self.health_records[index];
-            let is_unhealthy_to_monitor = health.ill;
+            let is_unhealthy_to_monitor = health.is_unhealthy;
             let state = Cell::of(is_unhealthy_to_users, is_unhealthy_to_monitor);
             if state != health.cell {
                 self.changes.push(Change { monitor, node, was: health.cell, is: state });
@@ -359,7 +357,7 @@ impl ObservedHealth {
 
     /// Returns the users' view of `node`, for comparison with the view of `monitor`.
     fn is_unhealthy_to_users(&self, monitor: Address, node: Address, attempts: Users) -> bool {
-        let has_many_bad_attempts = attempts.find_ill();
+        let has_many_bad_attempts = attempts.see_as_unhealthy();
         if !has_many_bad_attempts {
             return false;
         }

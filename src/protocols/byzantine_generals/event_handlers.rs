@@ -184,7 +184,7 @@ impl Step<'_> {
         let msg = if self.generals.spec.signatures {
             Message::Signed { order: self.out.sign((slot, Some(order))), chain: Vec::new() }
         } else {
-            Message::Oral { slot, order: Some(order), path: Path::from_slice(&[me]) }
+            Message::Oral { slot, order: Some(order), path: Path::from([me]) }
         };
         for lieutenant in (1..=self.generals.nodes).filter(|node| *node != me) {
             self.out.send(Address::Node(lieutenant), msg.clone());

@@ -90,7 +90,7 @@ impl fmt::Display for Order {
 }
 
 /// The generals that an order passed through, from the commander to the sender.
-pub type Path = SmallVec<[u16; 6]>;
+pub type Path = SmallVec<u16, 6>;
 
 /// A signed (order number, order) pair.
 pub type SignedOrder = Signed<(u64, Option<Order>)>;

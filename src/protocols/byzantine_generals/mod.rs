@@ -77,8 +77,6 @@ pub use received_orders::{ReceivedOrders, majority};
 use serde::{Deserialize, Serialize};
 
 use super::{Entry, InvalidSetting, ProtocolSpec};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_generals::*;
 use crate::english;
 use crate::sim::time::SpanRange;
 use crate::sim::{
@@ -138,30 +136,30 @@ impl Default for GeneralsSpec {
 /// checked properties.
 pub static ENTRY: Entry = Entry {
     name: "generals",
-    also: &["byzantine-generals", "om"],
+    aliases: &["byzantine-generals", "om"],
     title: "agreement on a commander's order despite Byzantine generals",
-    bears: "m traitors among at least 3m + 1 generals; any number with signed orders",
-    breaks: "a third or more traitors; a late message, since a missing order defaults to retreat; \
+    tolerates: "m traitors among at least 3m + 1 generals; any number with signed orders",
+    fails_under: "a third or more traitors; a late message, since a missing order defaults to retreat; \
              a commander that loses its record of orders; a restart of all generals, who keep \
              their orders in memory; with a Byzantine commander, the loyal \
              generals may agree on an order that no client requested",
-    ordinary: "The commander sends an order and the lieutenants relay it to each other. All loyal \
+    introduction: "The commander sends an order and the lieutenants relay it to each other. All loyal \
                lieutenants should then obey the same order.",
-    words: Terminology {
+    terminology: Terminology {
         length: "orders",
         decided: "obeyed",
-        settles: "decides order #",
+        decided_phrase: "decides order #",
         roles: &[(Role::Coordinator, "commander"), (Role::Participant, "lieutenant")],
         ..Terminology::NONE
     },
     source: "Lamport, Shostak and Pease, ACM TOPLAS 4(3), 1982",
     nodes: 2..=16,
-    lies: [
+    byzantine_behaviours: [
         "retreat instead of the order, and an order instead of retreat",
         "a fabricated order",
         "that it received no order",
     ],
-    judged: &[
+    properties: &[
         "IC1",
         "IC2",
         "validity",
@@ -223,7 +221,7 @@ impl GeneralsSpec {
     }
 
     /// Returns the number of traitors tolerated among `nodes` generals.
-    pub fn bears(&self, nodes: u16) -> u16 {
+    pub fn faults_tolerated(&self, nodes: u16) -> u16 {
         let depth = self.depth_for(nodes);
         if self.signatures { depth } else { depth.min(max_oral_traitors(nodes)) }
     }
@@ -360,11 +358,7 @@ impl Generals {
     /// commander, or relayed once by a lieutenant.
     fn shortest_path(&self, sender: u16) -> Path {
         let commander = self.commander();
-        if sender == commander {
-            Path::from_slice(&[commander])
-        } else {
-            Path::from_slice(&[commander, sender])
-        }
+        if sender == commander { Path::from([commander]) } else { Path::from([commander, sender]) }
     }
 
     fn viewpoint(&self, me: u16) -> Viewpoint {
@@ -523,8 +517,8 @@ impl Protocol for Generals {
         // `truth` and `forged` are `None` for "retreat". In contrast, an early return of `None`
         // means that the traitor has no forgery for this message.
         let forged = match (signer.lie_kind(), truth) {
-            (LieKind::Contrary | LieKind::Denial, Some(_)) => None,
-            (LieKind::Contrary, None) => Some(state.forged_attack_order(msg.slot())?),
+            (LieKind::Opposite | LieKind::Denial, Some(_)) => None,
+            (LieKind::Opposite, None) => Some(state.forged_attack_order(msg.slot())?),
             (LieKind::Denial, None) => return None,
             (LieKind::Value, truth) => Some(Order::fabricate(truth)),
         };

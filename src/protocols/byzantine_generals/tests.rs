@@ -15,7 +15,7 @@ struct Traitor {
 }
 
 fn traitor(node: u16, to: &[u16]) -> Traitor {
-    Traitor { node, lie_kind: LieKind::Contrary, to: to.to_vec() }
+    Traitor { node, lie_kind: LieKind::Opposite, to: to.to_vec() }
 }
 
 /// The decisions, messages and final states after the generals have agreed on one order.
@@ -41,7 +41,7 @@ fn outbox(me: u16) -> Outbox<Generals> {
 
 /// Returns the delivery of "attack" from the last general on `path`.
 fn oral(slot: u64, path: &[u16]) -> Event<Generals> {
-    let msg = Message::Oral { slot, order: Some(ATTACK), path: Path::from_slice(path) };
+    let msg = Message::Oral { slot, order: Some(ATTACK), path: Path::from(path) };
     Event::Deliver { from: Address::Node(path[path.len() - 1]), msg }
 }
 
@@ -187,7 +187,7 @@ fn missing_report_counts_as_retreat_and_does_not_block() {
     let generals = generals(4, 1, false);
     let mut state = generals.boot(Address::Node(2), None, &mut outbox(2));
     let delivery = |from: u16, path: &[u16]| {
-        let (order, path) = (Some(ATTACK), Path::from_slice(path));
+        let (order, path) = (Some(ATTACK), Path::from(path));
         Event::Deliver { from: Address::Node(from), msg: Message::Oral { slot: 1, order, path } }
     };
     let mut out = outbox(2);
@@ -232,7 +232,7 @@ fn message_with_an_invalid_path_is_ignored() {
         (9, &[1, 9]),
     ] {
         let mut state = fresh.clone();
-        let msg = Message::Oral { slot: 1, order: Some(ATTACK), path: Path::from_slice(path) };
+        let msg = Message::Oral { slot: 1, order: Some(ATTACK), path: Path::from(path) };
         let event = Event::Deliver { from: Address::Node(from), msg };
         generals.step(&mut state, event, &mut outbox(2));
         assert_eq!(state, fresh, "{path:?} from n{from}");
@@ -245,7 +245,7 @@ fn restarted_lieutenant_skips_orders_until_it_rejoins() {
     let mut state = generals.boot(Address::Node(2), Some(&Stable::default()), &mut outbox(2));
     let order = |slot| Event::Deliver {
         from: Address::Node(1),
-        msg: Message::Oral { slot, order: Some(ATTACK), path: Path::from_slice(&[1]) },
+        msg: Message::Oral { slot, order: Some(ATTACK), path: Path::from([1]) },
     };
     generals.step(&mut state, order(5), &mut outbox(2));
     assert!(state.hearing(5).is_none());

@@ -50,12 +50,7 @@ pub const fn quorum(nodes: u16) -> u16 {
     (nodes as u32 * 2 / 3 + 1) as u16
 }
 
-/// Returns the number of Byzantine nodes tolerated: fewer than a third of `nodes`.
-pub const fn bears(nodes: u16) -> u16 {
-    faults_tolerated(nodes)
-}
-
-/// Same as [`bears`], which keeps its name because it is part of the stable API.
+/// Same as [`faults_tolerated`], which keeps its name because it is part of the stable API.
 pub(crate) const fn faults_tolerated(nodes: u16) -> u16 {
     nodes.saturating_sub(1) / 3
 }
@@ -246,7 +241,7 @@ impl Block {
             let (call, op) = *request.value();
             // Always deduplicate (`once: true`). A signed request authorizes one execution, so a
             // retried or replayed copy must not be executed again.
-            let applied = store.apply(&Command { call, op, once: true });
+            let applied = store.apply(&Command { call, op, is_idempotent: true });
             on_applied(call, applied);
         }
     }
@@ -269,12 +264,14 @@ mod tests {
     #[test]
     fn two_quorums_intersect_in_an_honest_node() {
         for nodes in 4..200 {
-            assert!(2 * quorum(nodes) - nodes > bears(nodes), "{nodes}");
-            assert!(quorum(nodes) + bears(nodes) <= nodes, "{nodes}");
-            assert!(3 * bears(nodes) < nodes && 3 * (bears(nodes) + 1) >= nodes);
+            assert!(2 * quorum(nodes) - nodes > faults_tolerated(nodes), "{nodes}");
+            assert!(quorum(nodes) + faults_tolerated(nodes) <= nodes, "{nodes}");
+            assert!(
+                3 * faults_tolerated(nodes) < nodes && 3 * (faults_tolerated(nodes) + 1) >= nodes
+            );
         }
         assert_eq!([4, 5, 6, 7, 10, 13].map(quorum), [3, 4, 5, 5, 7, 9]);
-        assert_eq!([4, 5, 6, 7, 10, 13].map(bears), [1, 1, 1, 2, 3, 4]);
+        assert_eq!([4, 5, 6, 7, 10, 13].map(faults_tolerated), [1, 1, 1, 2, 3, 4]);
     }
 
     #[test]

@@ -8,8 +8,6 @@
 
 use std::collections::VecDeque;
 
-#[doc(hidden)]
-pub use crate::compat::types::protocols_common_deferred_events::*;
 use crate::sim::{CallId, Outbox, Protocol, ProtocolEvent, WriteId};
 
 /// A queue of trace events, such as "this node voted", that are emitted only once the corresponding

@@ -11,9 +11,9 @@ use crate::sim::Address;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Bound {
     /// Number of nodes that can be down at once while the others make progress.
-    pub down: u16,
+    pub crashed: u16,
     /// Number of nodes that can be Byzantine without violating safety.
-    pub liars: u16,
+    pub byzantine: u16,
 }
 
 /// Returns the fault bound for a protocol configuration and cluster size.
@@ -23,7 +23,7 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
         let largest = quorum.needed.max(quorum.to_read).max(quorum.to_elect);
         quorum.voters.len().saturating_sub(largest) as u16
     });
-    let (down, byzantine_nodes) = match spec {
+    let (crashed, byzantine_nodes) = match spec {
         // If Raft's membership changes during the run, the smallest membership sets the bound.
         ProtocolSpec::Raft(spec) => {
             let fewest_members = spec.members.fewest();
@@ -41,7 +41,7 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
         // The Byzantine generals protocol treats a crashed general as a silent traitor, so both
         // bounds are the same (Lamport, Shostak and Pease 1982, theorems 1 and 2).
         ProtocolSpec::Generals(spec) => {
-            let traitors = spec.bears(nodes);
+            let traitors = spec.faults_tolerated(nodes);
             (traitors, traitors)
         }
         // In a synchronous network, every transaction ends even if all nodes but one crash (Skeen
@@ -61,14 +61,14 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
             (nodes.saturating_sub(1), 0)
         }
     };
-    Bound { down, liars: byzantine_nodes }
+    Bound { crashed, byzantine: byzantine_nodes }
 }
 
 /// Returns the nodes that take part in serving a request, and how many of them are required.
 pub fn quorum(spec: &ProtocolSpec, nodes: u16, is_write: bool) -> (Vec<Address>, usize) {
     // A protocol without a quorum needs all nodes but those that its fault bound lets fail.
     let Some(quorum) = spec.quorum(nodes) else {
-        let needed = nodes.saturating_sub(bound(spec, nodes).down);
+        let needed = nodes.saturating_sub(bound(spec, nodes).crashed);
         return ((1..=nodes).map(Address::Node).collect(), needed.into());
     };
     (quorum.voters, if is_write { quorum.needed } else { quorum.to_read })
@@ -83,8 +83,8 @@ mod tests {
     fn the_bounds_are_those_of_the_papers() {
         let of = |name: &str, nodes| {
             let made = (find(name).expect("it is in the catalogue").make)();
-            let Bound { down, liars } = bound(&made, nodes);
-            (down, liars)
+            let Bound { crashed, byzantine } = bound(&made, nodes);
+            (crashed, byzantine)
         };
         assert_eq!([3, 4, 5, 6, 7].map(|n| of("raft", n).0), [1, 1, 2, 2, 3]);
         assert_eq!([3, 4, 5].map(|n| of("multi-paxos", n)), [(1, 0), (1, 0), (2, 0)]);

@@ -75,7 +75,7 @@ pub struct Command {
     /// Whether to deduplicate retries of this request. The flag is part of the log entry so that
     /// every replica uses the same value, even if the user changes the deduplication setting before
     /// all replicas have applied the entry.
-    pub once: bool,
+    pub is_idempotent: bool,
 }
 
 /// How many entries of a log are searched for an earlier attempt of a request.
@@ -99,7 +99,9 @@ pub(crate) fn append_reaction(
     let earlier_attempt = recent_indexes
         .find(|earlier| command_at(*earlier).is_some_and(|other| other.call.key() == request));
     match earlier_attempt {
-        Some(earlier) => Reaction::OrdersAgain { index, earlier, is_applied_once: command.once },
+        Some(earlier) => {
+            Reaction::OrdersAgain { index, earlier, is_applied_once: command.is_idempotent }
+        }
         None => Reaction::Orders { index },
     }
 }
@@ -231,7 +233,7 @@ impl Store {
 
     /// Returns whether applying `command` would make a write take effect a second time.
     pub(crate) fn would_repeat(&self, command: &Command) -> bool {
-        !command.once && command.writes() && self.has_applied(command.call)
+        !command.is_idempotent && command.writes() && self.has_applied(command.call)
     }
 
     pub(crate) fn has_applied(&self, call: CallId) -> bool {
@@ -247,7 +249,7 @@ impl Store {
             Some(session) => (session, false),
             None => (self.sessions.entry(series).or_default(), true),
         };
-        if command.once
+        if command.is_idempotent
             && !is_new_session
             && let Some(earlier_result) = session.lookup(serial)
         {
@@ -293,7 +295,7 @@ mod tests {
 
     fn write(serial: u32, attempt: u16, value: u64) -> Command {
         let call = CallId { client: Address::Client(1), serial, attempt };
-        Command { call, op: Op::Write { key: 1, value }, once: true }
+        Command { call, op: Op::Write { key: 1, value }, is_idempotent: true }
     }
 
     #[test]
@@ -312,7 +314,7 @@ mod tests {
         let mut store = Store::default();
         store.apply(&write(1, 1, 10));
         store.apply(&write(2, 1, 20));
-        store.apply(&Command { once: false, ..write(1, 2, 10) });
+        store.apply(&Command { is_idempotent: false, ..write(1, 2, 10) });
         assert_eq!(store.read(1), Some(10));
     }
 
@@ -320,7 +322,7 @@ mod tests {
     fn retried_read_returns_the_first_result() {
         let mut store = Store::default();
         let call = CallId { client: Address::Client(2), serial: 1, attempt: 1 };
-        let read = Command { call, op: Op::Read { key: 1 }, once: true };
+        let read = Command { call, op: Op::Read { key: 1 }, is_idempotent: true };
         assert_eq!(store.apply(&read), Applied::Fresh(Outcome::Read(None)));
         store.apply(&write(1, 1, 10));
         assert_eq!(store.apply(&read), Applied::Duplicate(Outcome::Read(None)));

@@ -86,7 +86,7 @@ impl<'a> Moment<'a> {
             };
             if sender == Some(client)
                 && message.request_serial() == Some(serial)
-                && let Some(op) = message.asks()
+                && let Some(op) = message.requested_op()
             {
                 return Some((record, op));
             }
@@ -101,7 +101,7 @@ impl<'a> Moment<'a> {
 
     /// Returns whether a node is up, paused or down.
     pub fn process_state(&self, node: u16) -> ProcessState {
-        self.nodes[usize::from(node - 1)].life
+        self.nodes[usize::from(node - 1)].process_state
     }
 
     /// Lists the nodes that are neither crashed nor Byzantine.

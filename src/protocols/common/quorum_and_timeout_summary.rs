@@ -70,7 +70,7 @@ impl Characteristics {
         let common = Characteristics {
             facts: spec.facts(),
             quorum: required_quorum(spec, nodes),
-            byzantine_max: Some(usize::from(bound(spec, nodes).liars)),
+            byzantine_max: Some(usize::from(bound(spec, nodes).byzantine)),
             ..Characteristics::default()
         };
         match spec {

@@ -106,9 +106,9 @@ impl Topic {
 
     /// Returns the node that a failure detector suspects, trusts again or declares dead.
     pub fn of_suspicion(record: &Record) -> Option<Topic> {
-        use ProtocolEvent::{Buries, Suspects, Trusts};
+        use ProtocolEvent::{DeclaredDead, Suspects, Trusts};
         match record.what {
-            EventKind::Noted(Suspects(node) | Trusts(node) | Buries(node)) => {
+            EventKind::Noted(Suspects(node) | Trusts(node) | DeclaredDead(node)) => {
                 node.node().map(Topic::Member)
             }
             _ => None,

@@ -22,8 +22,6 @@ use std::collections::VecDeque;
 use imbl::OrdMap;
 
 use super::kv_store::{Command, Store};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_common_transactions::*;
 use crate::sim::collections::ChunkedList;
 use crate::sim::{
     Address, CallId, DecisionKind, LogRow, NodeStatus, Op, Outbox, Outcome, Protocol, Role,
@@ -296,7 +294,7 @@ impl Records {
                     // older than its deduplication table. The other participants have applied this
                     // write, so this one must too, however late the commit arrives.
                     let op = Op::Write { key: write.key, value: write.value };
-                    self.store.apply(&Command { call: transaction, op, once: false });
+                    self.store.apply(&Command { call: transaction, op, is_idempotent: false });
                 }
                 Some(write)
             }

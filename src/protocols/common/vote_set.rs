@@ -11,7 +11,7 @@ pub(crate) const fn majority(nodes: u16) -> u16 {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Voters {
     /// A bit set: node `n` is bit `n % 64` of word `n / 64`.
-    bits: SmallVec<[u64; 2]>,
+    bits: SmallVec<u64, 2>,
     count: u16,
 }
 

@@ -25,8 +25,8 @@ use crate::sim::{Address, Reaction};
 /// The keys in which this node's store differs from a peer's digest.
 #[derive(Default)]
 struct Differences {
-    to_send: SmallVec<[u64; 2]>,
-    to_request: SmallVec<[u64; 2]>,
+    to_send: SmallVec<u64, 2>,
+    to_request: SmallVec<u64, 2>,
 }
 
 impl Step<'_> {

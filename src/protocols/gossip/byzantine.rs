@@ -28,9 +28,10 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
     }
     let forged = |update: &Update| forge_update(signer, update);
     match msg {
-        Message::Rumours { updates, asks } => {
-            Some(Message::Rumours { updates: updates.iter().map(forged).collect(), asks: *asks })
-        }
+        Message::Rumours { updates, wants_reply } => Some(Message::Rumours {
+            updates: updates.iter().map(forged).collect(),
+            wants_reply: *wants_reply,
+        }),
         Message::Updates { updates, wants } => Some(Message::Updates {
             updates: updates.iter().map(forged).collect(),
             wants: wants.clone(),
@@ -38,7 +39,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
         // A digest (`Compare`) has no values to falsify, so send a forged update instead of it.
         Message::Compare { .. } => {
             let (key, item) = state.items.iter().next()?;
-            let updates = Batch::from_buf([forged(&item.update(*key))]);
+            let updates = Batch::inline([forged(&item.update(*key))]);
             Some(Message::Updates { updates, wants: SmallVec::new() })
         }
         Message::Ask | Message::Feedback { .. } => None,
@@ -46,15 +47,15 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
 }
 
 /// Forges an update whose version is high enough to override the real one. The forged update
-/// normally has a fabricated value. With `LieKind::Contrary`, it is a delete instead, unless the
+/// normally has a fabricated value. With `LieKind::Opposite`, it is a delete instead, unless the
 /// real update is already a delete.
 fn forge_update(signer: &ByzantineSigner, update: &Update) -> Update {
     let Claim { version, value } = update.claim;
-    let forges_delete = signer.lie_kind() == LieKind::Contrary && value != DELETED;
+    let forges_delete = signer.lie_kind() == LieKind::Opposite && value != DELETED;
     // The remainder keeps a value that is already forged from growing with each forgery.
     let value =
         if forges_delete { DELETED } else { value % FORGED_VALUE_OFFSET + FORGED_VALUE_OFFSET };
-    let by = signer.me().node().unwrap_or(version.by);
+    let writer = signer.me().node().unwrap_or(version.writer);
 
     // Move the timestamp ahead so that the forged update wins. Real timestamps are below
     // `FORGED_VERSION_OFFSET`, so a larger one is already forged and is left as it is.
@@ -63,14 +64,14 @@ fn forge_update(signer: &ByzantineSigner, update: &Update) -> Update {
     } else {
         version.stamp
     };
-    Update { claim: Claim { version: Version { stamp, by }, value }, ..*update }
+    Update { claim: Claim { version: Version { stamp, writer }, value }, ..*update }
 }
 
 /// Forges a denial: the node claims to know every rumour already and to have no updates.
 fn forge_denial(msg: &Message) -> Option<Message> {
     match msg {
-        Message::Rumours { asks, .. } => {
-            Some(Message::Rumours { updates: Batch::new(), asks: *asks })
+        Message::Rumours { wants_reply, .. } => {
+            Some(Message::Rumours { updates: Batch::new(), wants_reply: *wants_reply })
         }
         Message::Feedback { heard } => {
             let heard = heard

@@ -45,7 +45,7 @@ impl CorruptCopies<'_> {
     /// Returns the version of the key that a node stores in this record, if any.
     fn stored_version(&self, record: &Record) -> Option<StoredVersion> {
         match record.what {
-            EventKind::Noted(ProtocolEvent::Holds(stored)) if stored.key == self.key => {
+            EventKind::Noted(ProtocolEvent::ValueStored(stored)) if stored.key == self.key => {
                 Some(stored)
             }
             _ => None,

@@ -6,7 +6,7 @@
 //! the paper calls a *death certificate*.
 
 use super::message::{Batch, Claim, Message, Update, Version};
-use super::state::{Delta, Hot, Item, State};
+use super::state::{ActiveRumour, Delta, Item, State};
 use super::{Gossip, HOT_MAX, Timer, UPDATES_MAX};
 use crate::sim::client::DELETED;
 use crate::sim::{
@@ -69,7 +69,9 @@ impl<'a> Step<'a> {
             return;
         }
         match msg {
-            Message::Rumours { updates, asks } => self.on_rumours(from, &updates, asks),
+            Message::Rumours { updates, wants_reply } => {
+                self.on_rumours(from, &updates, wants_reply)
+            }
             Message::Ask => self.on_pull(from),
             Message::Feedback { heard: feedback } => self.on_feedback(&feedback),
             Message::Compare { first, last, lines: digest, pulls, pushes } => {
@@ -101,9 +103,9 @@ impl<'a> Step<'a> {
             // delete.
             if self.state.items.contains_key(&key) {
                 self.remove(key);
-                let writer = Address::Node(version.by);
+                let writer = Address::Node(version.writer);
                 let deleted = StoredVersion { key, version: (version.stamp, writer), value };
-                self.out.note(ProtocolEvent::Holds(deleted));
+                self.out.note(ProtocolEvent::ValueStored(deleted));
                 self.out.decide(DecisionKind::ForgetsDelete { key, had_tombstone: false });
             }
             return;
@@ -111,14 +113,14 @@ impl<'a> Step<'a> {
 
         // Keep the signature even if nobody checks it yet, because that can be turned on later.
         let signature = self.out.signed_request();
-        self.store(&Update { key, claim: Claim { version, value }, seal: signature });
+        self.store(&Update { key, claim: Claim { version, value }, signature });
     }
 
     /// Returns the version for a new write to `key`. Its timestamp is the local time, raised if
     /// needed to exceed the timestamp of the stored value.
     fn next_version(&self, key: u64) -> Version {
         let stored = self.state.items.get(&key).map_or(0, |item| item.claim.version.stamp);
-        Version { stamp: self.out.now().0.max(stored.saturating_add(1)), by: self.state.me }
+        Version { stamp: self.out.now().0.max(stored.saturating_add(1)), writer: self.state.me }
     }
 
     /// Merges an update from a peer, storing it if it is newer and valid.
@@ -160,7 +162,7 @@ impl<'a> Step<'a> {
     /// if death certificates are enabled and the certificate has not expired.
     fn accepts_certificate(&self, update: &Update) -> bool {
         let age = Span(self.out.now().0.saturating_sub(update.claim.version.stamp));
-        self.gossip.spec.death_certificates && age <= self.gossip.spec.certificate_life
+        self.gossip.spec.death_certificates && age <= self.gossip.spec.tombstone_ttl
     }
 
     /// Returns whether the trace should report a prevented resurrection: `item` is a tombstone for
@@ -177,8 +179,8 @@ impl<'a> Step<'a> {
 
     /// Stores an update and starts spreading it as a rumour.
     fn store(&mut self, update: &Update) {
-        let Update { key, claim, seal } = *update;
-        let item = Item { claim, seal, learnt: self.round_clock() };
+        let Update { key, claim, signature } = *update;
+        let item = Item { claim, signature, learnt: self.round_clock() };
         let replaced = self.state.items.insert(key, item);
 
         // Keep the index of tombstones in step with the store.
@@ -193,7 +195,7 @@ impl<'a> Step<'a> {
         self.state.newest = self.state.newest.max(claim.version);
 
         self.out.save(Delta::Put(key, item));
-        self.out.note(ProtocolEvent::Holds(update.stored_version()));
+        self.out.note(ProtocolEvent::ValueStored(update.stored_version()));
         self.start_spreading(key);
     }
 
@@ -208,7 +210,7 @@ impl<'a> Step<'a> {
     /// Removes expired death certificates, oldest first (Demers et al., §2).
     pub fn expire_death_certificates(&mut self) {
         let now = self.out.now().0;
-        let retention = self.gossip.spec.certificate_life.0;
+        let retention = self.gossip.spec.tombstone_ttl.0;
         while let Some(((version, key), ())) = self.state.certificates.get_min().copied() {
             if version.stamp.saturating_add(retention) >= now {
                 return;
@@ -230,7 +232,7 @@ impl<'a> Step<'a> {
             return;
         }
         if let Some(hot) = self.state.hot.iter_mut().find(|hot| hot.key == key) {
-            *hot = Hot::new(key);
+            *hot = ActiveRumour::new(key);
             return;
         }
         if self.state.hot.len() >= HOT_MAX {
@@ -240,7 +242,7 @@ impl<'a> Step<'a> {
         if self.state.hot.is_empty() {
             self.out.note(ProtocolEvent::Role { role: Role::Spreader, epoch: 0 });
         }
-        self.state.hot.push(Hot::new(key));
+        self.state.hot.push(ActiveRumour::new(key));
         self.arm_rumour();
     }
 
@@ -271,7 +273,7 @@ impl<'a> Step<'a> {
     /// Returns whether this node keeps an item from its peers until the next round. It never does
     /// so with its own writes, because a key that is written in every round would not spread.
     pub fn withholds(&self, item: &Item) -> bool {
-        let is_local_write = item.claim.version.by == self.state.me;
+        let is_local_write = item.claim.version.writer == self.state.me;
         !is_local_write && self.arrived_this_round(item.learnt)
     }
 

@@ -31,7 +31,7 @@ pub(crate) static FACTS: Facts = Facts {
 /// as a digest, is background traffic.
 fn topic(record: &Record) -> Option<Topic> {
     match record.what {
-        EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+        EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
             let (stamp, _writer) = stored.version;
             Some(Topic::Update { key: stored.key, stamp })
         }

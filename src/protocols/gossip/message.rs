@@ -21,12 +21,12 @@ pub struct Version {
     /// exceed the key's previous timestamp.
     pub stamp: u64,
     /// The node that accepted the write.
-    pub by: u16,
+    pub writer: u16,
 }
 
 impl fmt::Display for Version {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&format!("{}.n{}", self.stamp, self.by))
+        f.pad(&format!("{}.n{}", self.stamp, self.writer))
     }
 }
 
@@ -56,25 +56,15 @@ pub struct Update {
     /// The versioned value.
     pub claim: Claim,
     /// The client's signature, if update signatures are enabled.
-    pub seal: Option<ClientSignature>,
+    pub signature: Option<ClientSignature>,
 }
 
-impl Update {
-    /// Returns whether the update has a client signature that matches its key and value.
-    pub fn is_sealed(&self) -> bool {
-        self.has_valid_signature()
-    }
-
-    /// Converts the update to the form in which it is reported to the correctness checks (oracles).
-    pub fn held(&self) -> StoredVersion {
-        self.stored_version()
-    }
-}
+impl Update {}
 
 // Plain names for the published methods above.
 impl Update {
     pub(super) fn has_valid_signature(&self) -> bool {
-        self.seal.is_some_and(|signature| {
+        self.signature.is_some_and(|signature| {
             let (call, op) = *signature.value();
             let expected = Op::Write { key: self.key, value: self.claim.value };
             signature.signer() == call.client && op == expected
@@ -82,8 +72,8 @@ impl Update {
     }
 
     pub(super) fn stored_version(&self) -> StoredVersion {
-        let Claim { version: Version { stamp, by }, value } = self.claim;
-        StoredVersion { key: self.key, version: (stamp, Address::Node(by)), value }
+        let Claim { version: Version { stamp, writer }, value } = self.claim;
+        StoredVersion { key: self.key, version: (stamp, Address::Node(writer)), value }
     }
 }
 
@@ -94,12 +84,12 @@ pub struct DigestEntry {
     /// The version that the sender stores.
     pub version: Version,
     /// A checksum of the value, which detects different values with the same version.
-    pub print: u32,
+    pub checksum: u32,
 }
 
 impl DigestEntry {
     pub(super) const fn checksum(self) -> u32 {
-        self.print
+        self.checksum
     }
 }
 
@@ -115,7 +105,7 @@ pub struct RumourFeedback {
 }
 
 /// The updates in one message, usually just one.
-pub type Batch = SmallVec<[Update; 1]>;
+pub type Batch = SmallVec<Update, 1>;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Message {
@@ -123,14 +113,14 @@ pub enum Message {
     Rumours {
         updates: Batch,
         /// Whether the receiver should reply with its own rumours.
-        asks: bool,
+        wants_reply: bool,
     },
     /// Requests the rumours that the receiver is actively spreading.
     Ask,
     /// The reply to `Rumours`: reports which of the rumours the replying node already knew.
     Feedback {
         /// For each rumour received, whether the sender of this feedback already knew it.
-        heard: SmallVec<[RumourFeedback; 1]>,
+        heard: SmallVec<RumourFeedback, 1>,
     },
     /// An anti-entropy digest of the sender's keys in `first..=last` (§1.3).
     Compare {
@@ -151,7 +141,7 @@ pub enum Message {
         /// Updates that the receiver lacks.
         updates: Batch,
         /// Keys whose values the sender requests.
-        wants: SmallVec<[u64; 2]>,
+        wants: SmallVec<u64, 2>,
     },
 }
 

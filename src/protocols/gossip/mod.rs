@@ -92,11 +92,9 @@ pub use message::{
     ASK, Batch, COMPARE, Claim, DigestEntry, FEEDBACK, Message, RUMOURS, UPDATES, Update, Version,
 };
 use serde::{Deserialize, Serialize};
-pub use state::{Delta, Hot, Item, Stable, State};
+pub use state::{ActiveRumour, Delta, Item, Stable, State};
 
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_gossip::*;
 use crate::sim::{
     Address, ByzantineSigner, Event, Flip, MessageSummary, NodeStatus, Outbox, Protocol,
     ProtocolEvent, Report, Role, Span, Terminology, TimerKind,
@@ -183,7 +181,8 @@ pub struct GossipSpec {
     #[serde(alias = "tombstones")]
     pub death_certificates: bool,
     /// Retention time for death certificates.
-    pub certificate_life: Span,
+    #[serde(rename = "certificate_life")]
+    pub tombstone_ttl: Span,
     /// Whether updates carry the requesting client's signature.
     pub update_signatures: bool,
 }
@@ -203,7 +202,7 @@ impl Default for GossipSpec {
             exchange_period: Span::millis(500),
             synchronous: false,
             death_certificates: true,
-            certificate_life: Span::secs(300),
+            tombstone_ttl: Span::secs(300),
             update_signatures: false,
         }
     }
@@ -218,7 +217,7 @@ impl GossipSpec {
         super::check_range("k", u64::from(self.k), 1..=100)?;
         super::check_timer("period", self.period)?;
         super::check_timer("exchange_period", self.exchange_period)?;
-        let retention = self.certificate_life;
+        let retention = self.tombstone_ttl;
         if (super::TIMER_MIN..=CERTIFICATE_MAX).contains(&retention) {
             return Ok(());
         }
@@ -231,25 +230,32 @@ impl GossipSpec {
 /// The gossip protocol's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Listed = Listed {
     name: "gossip",
-    also: &["epidemic", "anti-entropy"],
+    aliases: &["epidemic", "anti-entropy"],
     title: "eventually consistent replication by rumour mongering and anti-entropy",
-    bears: "crashes, omissions, delays and temporary partitions: with anti-entropy, every \
+    tolerates: "crashes, omissions, delays and temporary partitions: with anti-entropy, every \
             reachable node eventually receives every update",
-    breaks: "rumours alone miss some nodes; a permanent partition leaves the sides divergent; a \
+    fails_under: "rumours alone miss some nodes; a permanent partition leaves the sides divergent; a \
              forged update with a higher version wins everywhere; without tombstones, deleted \
              items are resurrected",
-    ordinary: "A client writes to any node. Nodes forward new updates to random peers until every \
+    introduction: "A client writes to any node. Nodes forward new updates to random peers until every \
                node has them.",
-    words: Terminology::NONE,
+    terminology: Terminology::NONE,
     source: "Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart and Terry, \
              PODC 1987",
     nodes: 1..=1_000,
-    lies: [
+    byzantine_behaviours: [
         "a forged delete with a winning version",
         "a fabricated value with a winning version",
         "that it has no updates, and already had the sender's",
     ],
-    judged: &["integrity", "resurrection", "durable", "available", "on time", "eventual delivery"],
+    properties: &[
+        "integrity",
+        "resurrection",
+        "durable",
+        "available",
+        "on time",
+        "eventual delivery",
+    ],
     messages: &[&RUMOURS, &ASK, &FEEDBACK, &COMPARE, &UPDATES],
     make: || ProtocolSpec::Gossip(GossipSpec::default()),
 };
@@ -298,7 +304,7 @@ impl Protocol for Gossip {
         if disk.is_some() {
             // This is a restart. Tell the correctness checks (oracles) which items were on disk.
             out.note(ProtocolEvent::Found(
-                state.items.iter().map(|(key, item)| item.held(*key)).collect(),
+                state.items.iter().map(|(key, item)| item.stored_version(*key)).collect(),
             ));
         }
         out.note(ProtocolEvent::Role { role: Role::Listener, epoch: 0 });

@@ -14,7 +14,7 @@ use smallvec::SmallVec;
 use super::Timer;
 use super::event_handlers::{MergeResult, Step};
 use super::message::{Batch, Message, RumourFeedback, Update};
-use super::state::Hot;
+use super::state::ActiveRumour;
 use crate::sim::{Address, DecisionKind, Reaction};
 
 impl Step<'_> {
@@ -47,7 +47,7 @@ impl Step<'_> {
             if direction.pushes() {
                 let updates = self.updates_of(self.state.hot.iter().map(|hot| hot.key));
                 self.count_sends(&updates);
-                self.out.send(to, Message::Rumours { updates, asks: direction.pulls() });
+                self.out.send(to, Message::Rumours { updates, wants_reply: direction.pulls() });
             } else {
                 let pull_request = Message::Ask;
                 self.out.send(to, pull_request);
@@ -62,7 +62,7 @@ impl Step<'_> {
     /// If feedback is disabled, recipients never say whether a rumour was new, so every send is
     /// also marked as redundant.
     fn count_sends(&mut self, sent: &[Update]) {
-        let rumours_sent = &mut self.state.told;
+        let rumours_sent = &mut self.state.rumours_sent;
         *rumours_sent += sent.len() as u64;
         if !self.gossip.spec.feedback {
             for hot in &mut self.state.hot {
@@ -93,10 +93,14 @@ impl Step<'_> {
     ///
     /// Redundant sends are counted per period. A period adds at most one to a rumour's count, and
     /// adds nothing if any recipient found the rumour new.
-    fn end_period(&mut self, rumour: Hot) -> Option<Hot> {
+    fn end_period(&mut self, rumour: ActiveRumour) -> Option<ActiveRumour> {
         let spec = &self.gossip.spec;
-        let Hot { key, vain: mut redundant_sends, useful: was_new, useless: was_redundant } =
-            rumour;
+        let ActiveRumour {
+            key,
+            redundant_sends: mut redundant_sends,
+            useful: was_new,
+            useless: was_redundant,
+        } = rumour;
         let mut loses_interest = false;
         if was_new {
             if spec.reset {
@@ -111,7 +115,11 @@ impl Step<'_> {
                 loses_interest = self.out.draw(&(1..=u64::from(spec.k))) == 1;
             }
         }
-        if loses_interest { None } else { Some(Hot { vain: redundant_sends, ..Hot::new(key) }) }
+        if loses_interest {
+            None
+        } else {
+            Some(ActiveRumour { redundant_sends, ..ActiveRumour::new(key) })
+        }
     }
 
     /// Handles received rumours: merges them and sends feedback. If the sender pulls, also replies
@@ -121,7 +129,7 @@ impl Step<'_> {
         // news.
         let reply = if sender_pulls { self.prepare_pull_reply() } else { Batch::new() };
 
-        let mut feedback: SmallVec<[RumourFeedback; 1]> = SmallVec::new();
+        let mut feedback: SmallVec<RumourFeedback, 1> = SmallVec::new();
         for update in updates {
             let result = self.merge(from, update);
             // A rejected update counts as known. Its sender would otherwise spread it for ever.
@@ -163,7 +171,7 @@ impl Step<'_> {
 
     fn send_pull_reply(&mut self, to: Address, updates: Batch) {
         if !updates.is_empty() {
-            self.out.send(to, Message::Rumours { updates, asks: false });
+            self.out.send(to, Message::Rumours { updates, wants_reply: false });
         }
     }
 

@@ -16,7 +16,7 @@ pub struct Item {
     /// The stored value and its version.
     pub claim: Claim,
     /// The client's signature.
-    pub seal: Option<ClientSignature>,
+    pub signature: Option<ClientSignature>,
     /// Local time at which this node received the item.
     pub learnt: Instant,
 }
@@ -24,45 +24,39 @@ pub struct Item {
 impl Item {
     /// Converts the item to an update for sending.
     pub const fn update(&self, key: u64) -> Update {
-        Update { key, claim: self.claim, seal: self.seal }
+        Update { key, claim: self.claim, signature: self.signature }
     }
 
-    /// Returns the key, version and value checksum that represent this item in an anti-entropy
-    /// digest.
-    pub const fn line(&self, key: u64) -> DigestEntry {
-        self.digest_entry(key)
-    }
-
-    /// A plain name for `line`.
+    /// A plain name for `digest_entry`.
     pub(super) const fn digest_entry(&self, key: u64) -> DigestEntry {
-        DigestEntry { key, version: self.claim.version, print: mix(self.claim.value) as u32 }
+        DigestEntry { key, version: self.claim.version, checksum: mix(self.claim.value) as u32 }
     }
 
     /// Converts the item to the form in which it is reported to the correctness checks (oracles).
-    pub fn held(&self, key: u64) -> StoredVersion {
+    pub fn stored_version(&self, key: u64) -> StoredVersion {
         self.update(key).stored_version()
     }
 }
 
 /// A hot rumour: an update that the node is still spreading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Hot {
+pub struct ActiveRumour {
     /// The key whose update is being spread. The rumour carries whatever the node currently stores
     /// for this key.
     pub key: u64,
     /// Number of times that the rumour was sent redundantly. The node stops spreading it when this
     /// reaches the configured `k`.
-    pub vain: u16,
+    pub redundant_sends: u16,
     /// Whether the rumour was new to any recipient in the current period.
     pub useful: bool,
     /// Whether any recipient in the current period already knew the rumour.
     pub useless: bool,
 }
 
-impl Hot {
+impl ActiveRumour {
     /// Creates a rumour that has not been sent yet.
-    pub const fn new(key: u64) -> Hot {
-        Hot { key, vain: 0, useful: false, useless: false }
+    pub const fn new(key: u64) -> ActiveRumour {
+        ActiveRumour { key, redundant_sends: 0, useful: false, useless: false }
     }
 }
 
@@ -110,13 +104,13 @@ pub struct State {
     /// The highest version that this node has seen.
     pub newest: Version,
     /// The updates that the node is still spreading, oldest first.
-    pub hot: Vec<Hot>,
+    pub hot: Vec<ActiveRumour>,
     /// Whether the rumour timer is armed.
     pub armed: bool,
     /// The first key of the next anti-entropy digest.
     pub cursor: u64,
     /// Total number of rumours that this node has sent.
-    pub told: u64,
+    pub rumours_sent: u64,
 }
 
 impl State {
@@ -134,7 +128,7 @@ impl State {
             hot: Vec::new(),
             armed: false,
             cursor: 0,
-            told: 0,
+            rumours_sent: 0,
         }
     }
 

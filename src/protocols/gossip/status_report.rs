@@ -7,7 +7,7 @@ use itertools::Itertools;
 
 use super::Gossip;
 use super::message::Version;
-use super::state::{Hot, State};
+use super::state::{ActiveRumour, State};
 use crate::sim::{Address, NodeStatus, Report, Role};
 
 /// Maximum number of rumours that a node's report lists by key. The rest are only counted.
@@ -34,12 +34,12 @@ impl Gossip {
             ("newest", describe_version(state.newest)),
             ("keys", state.items.len().to_string()),
             ("hot rumours", describe_hot_rumours(state)),
-            ("rumours sent", state.told.to_string()),
+            ("rumours sent", state.rumours_sent.to_string()),
             ("rumours", self.describe_rumour_mode()),
             ("anti-entropy", self.describe_anti_entropy()),
         ];
         if !state.certificates.is_empty() {
-            let retention = self.spec.certificate_life;
+            let retention = self.spec.tombstone_ttl;
             let count = state.certificates.len();
             lines.push(("tombstones", format!("{count}, each kept for {retention}")));
         }
@@ -78,7 +78,7 @@ fn describe_version(version: Version) -> String {
     }
     let seconds = version.stamp / 1_000_000;
     let millis = version.stamp / 1_000 % 1_000;
-    format!("written at {seconds}.{millis:03}s on {}", Address::Node(version.by))
+    format!("written at {seconds}.{millis:03}s on {}", Address::Node(version.writer))
 }
 
 /// Lists the rumours that a node is still spreading.
@@ -94,8 +94,8 @@ fn describe_hot_rumours(state: &State) -> String {
 }
 
 /// Names the key of a rumour and its count of redundant sends (`vain`): `k1 (2 already had it)`.
-fn describe_rumour(rumour: &Hot) -> String {
-    match rumour.vain {
+fn describe_rumour(rumour: &ActiveRumour) -> String {
+    match rumour.redundant_sends {
         0 => format!("k{}", rumour.key),
         redundant_sends => format!("k{} ({redundant_sends} already had it)", rumour.key),
     }

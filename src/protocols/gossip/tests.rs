@@ -51,7 +51,7 @@ impl Harness {
 
     fn deliver_rumour(&mut self, node: u16, now: u64, update: Update) -> Vec<Effect<Gossip>> {
         let updates = std::iter::once(update).collect();
-        let msg = Message::Rumours { updates, asks: false };
+        let msg = Message::Rumours { updates, wants_reply: false };
         self.step(node, now, Event::Deliver { from: Address::Node(1), msg })
     }
 
@@ -119,10 +119,10 @@ fn with_signatures_only_signed_updates_are_accepted() {
     let mut flipped = honest;
     flipped.claim.value ^= 1;
     let byzantine = ByzantineSigner::new(Address::Node(1), LieKind::Value, Vec::new());
-    let msg = Message::Rumours { updates: std::iter::once(honest).collect(), asks: false };
+    let msg = Message::Rumours { updates: std::iter::once(honest).collect(), wants_reply: false };
     let lie = harness.gossip.forge(&harness.states[0], &msg, Address::Node(2), &byzantine);
     let Some(Message::Rumours { updates, .. }) = lie else { panic!("{lie:?}") };
-    let unsigned = Update { seal: None, ..honest };
+    let unsigned = Update { signature: None, ..honest };
     let moved = Update { key: 8, ..honest };
     for bad in [flipped, updates[0], unsigned, moved] {
         assert!(contained(&harness.deliver_rumour(2, 60, bad)), "{bad:?}");
@@ -139,7 +139,7 @@ fn without_signatures_a_forged_version_wins_and_is_offset_only_once() {
     let byzantine = ByzantineSigner::new(Address::Node(1), LieKind::Value, Vec::new());
     let lie = |harness: &Harness| {
         let updates = std::iter::once(harness.update(1, 7)).collect();
-        let msg = Message::Rumours { updates, asks: false };
+        let msg = Message::Rumours { updates, wants_reply: false };
         let lie = harness.gossip.forge(&harness.states[0], &msg, Address::Node(2), &byzantine);
         let Some(Message::Rumours { updates, .. }) = lie else { panic!("{lie:?}") };
         updates[0]
@@ -153,7 +153,7 @@ fn without_signatures_a_forged_version_wins_and_is_offset_only_once() {
 
 #[test]
 fn tombstones_expire_and_a_delete_without_one_leaves_nothing() {
-    let spec = GossipSpec { certificate_life: Span(2_000), ..GossipSpec::default() };
+    let spec = GossipSpec { tombstone_ttl: Span(2_000), ..GossipSpec::default() };
     let mut harness = Harness::new(2, spec);
     harness.write(1, 50, 7, 100);
     let old = harness.update(1, 7);

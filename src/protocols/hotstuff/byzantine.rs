@@ -23,7 +23,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
     match (msg, signer.lie_kind()) {
         (
             Message::Prepare { view, block, high, branch, entry },
-            LieKind::Contrary | LieKind::Value,
+            LieKind::Opposite | LieKind::Value,
         ) => {
             // Before any block is decided there is nothing to replay, so `Value` acts as
             // `Contrary`.
@@ -39,7 +39,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
                 entry: entry.clone(),
             })
         }
-        (Message::Vote(signed), LieKind::Contrary | LieKind::Value) => {
+        (Message::Vote(signed), LieKind::Opposite | LieKind::Value) => {
             let vote = *signed.value();
             let unknown_block = BlockId(!vote.block.0);
             signer.sign(signed.signer(), Vote { block: unknown_block, ..vote }).map(Message::Vote)

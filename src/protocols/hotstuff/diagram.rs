@@ -117,7 +117,7 @@ impl<'a> Cluster<'a> {
     fn columns(&self) -> Vec<Column> {
         let mut columns = Vec::new();
         for phase in PHASES {
-            columns.push(Column::new(phase.word(), 5).showing(&["#", "voted", "done", "view #"]));
+            columns.push(Column::new(phase.name(), 5).showing(&["#", "voted", "done", "view #"]));
         }
         let locks = self.moment.node_numbers().filter_map(|node| self.lock_name(node));
         columns.push(
@@ -157,7 +157,7 @@ impl<'a> Cluster<'a> {
             return Cell::votes(state.vote_count(phase), self.quorum);
         }
         // A replica remembers only its last vote, and may have missed an earlier phase.
-        let voting_state = &state.promise;
+        let voting_state = &state.voting_state;
         match voting_state.last_vote_in(self.view) {
             Some(last) if last == phase => Cell::of(Tone::Good, "voted"),
             // Phases compare in the order in which they happen.
@@ -184,7 +184,7 @@ impl<'a> Cluster<'a> {
             return format!("The replicas leave view {view}. n{next_leader} leads the next one.");
         }
 
-        let has_timed_out = |node: &u16| self.states.state(*node).wished;
+        let has_timed_out = |node: &u16| self.states.state(*node).has_sent_timeout;
         let timed_out: Vec<u16> = self.nodes_in_view().filter(has_timed_out).collect();
         if !timed_out.is_empty() {
             let nodes_have = nodes_that(&timed_out, ["has", "have"]);
@@ -213,7 +213,7 @@ impl<'a> Cluster<'a> {
             .unwrap_or(Phase::Commit);
         let count = state.vote_count(phase).min(needed);
         let block = self.block_name(proposal);
-        format!("n{leader} has {count} of {needed} {} votes for block {block}.", phase.word())
+        format!("n{leader} has {count} of {needed} {} votes for block {block}.", phase.name())
     }
 
     /// Lists the correct replicas that are in the shown view.
@@ -250,7 +250,7 @@ impl<'a> Cluster<'a> {
     }
 
     fn lock_name(&self, node: u16) -> Option<String> {
-        let lock = self.states.state(node).promise.locked.as_ref()?;
+        let lock = self.states.state(node).voting_state.locked.as_ref()?;
         Some(self.block_name(&lock.block))
     }
 

@@ -97,7 +97,7 @@ impl Step<'_> {
             }
             Message::Vote(signed) => self.on_vote(signed),
             Message::Certified(certificate) => self.on_certificate(from, &certificate),
-            Message::Timeout { wish, height } => self.on_timeout_vote(from, wish, height),
+            Message::Timeout { vote, height } => self.on_timeout_vote(from, vote, height),
             Message::Fetch { height } => self.send_catch_up(from, height),
             Message::Decided { blocks, proof, entry } => {
                 self.on_catch_up(from, &blocks, proof.as_ref(), entry.as_ref());
@@ -127,7 +127,7 @@ impl Step<'_> {
     /// leader must then extend that block, and only its voters are sure to have its ancestors.
     pub fn save(&mut self) {
         let blocks = self.state.tree.values().cloned().collect();
-        let write_id = self.out.save(Delta::Promise(self.state.promise.clone(), blocks));
+        let write_id = self.out.save(Delta::Promise(self.state.voting_state.clone(), blocks));
         self.state.own_vote.cast(write_id);
     }
 
@@ -155,7 +155,7 @@ impl Step<'_> {
     fn evict_block(&mut self) {
         let tree = &mut self.state.tree;
         let prepared =
-            self.state.promise.prepared.as_ref().map(|certificate| certificate.block.id());
+            self.state.voting_state.prepared.as_ref().map(|certificate| certificate.block.id());
         let parent_of = |id: &BlockId| tree.get(id).map(|block| block.parent());
         let needed: BTreeSet<BlockId> = std::iter::successors(prepared, parent_of).collect();
 

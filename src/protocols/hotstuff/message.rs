@@ -27,7 +27,7 @@ pub enum Phase {
 
 impl Phase {
     /// Returns the phase's name as the `HotStuff` paper spells it, such as "pre-commit".
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Phase::Prepare => "prepare",
             Phase::PreCommit => "pre-commit",
@@ -162,7 +162,7 @@ pub enum Message {
     /// (section 4.4).
     Timeout {
         /// The signed timeout vote.
-        wish: Signed<TimeoutVote>,
+        vote: Signed<TimeoutVote>,
         /// Number of blocks that the sender has decided.
         height: u64,
     },
@@ -217,7 +217,7 @@ impl Message {
                 };
                 MessageSummary::new(kind, [certificate.view, certificate.block.id().short(), 0, 0])
             }
-            Message::Timeout { wish, height } => {
+            Message::Timeout { vote: wish, height } => {
                 MessageSummary::new(&TIMEOUT, [wish.value().view, *height, 0, 0])
             }
             Message::Fetch { height } => MessageSummary::new(&FETCH, [*height, 0, 0, 0]),

@@ -83,16 +83,15 @@ pub use message::{
     Vote,
 };
 use serde::{Deserialize, Serialize};
-pub use state::{DecidedBlock, Delta, Promise, Stable, State};
+pub use state::{DecidedBlock, Delta, Stable, State, VotingState};
 
 use super::common::blocks_and_mempool::faults_tolerated;
 use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_hotstuff::*;
 use crate::protocols::common::leader_rotation;
 use crate::sim::{
-    Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
-    Outbox, Protocol, ProtocolEvent, Report, Role, Span, Terminology, TimerKind, WriteId,
+    Address, ByzantineSigner, Enumerable, Event, Flip, MessageSummary, NodeStatus, Outbox,
+    Protocol, ProtocolEvent, Recipients, Report, RequestRouting, Role, Span, Terminology,
+    TimerKind, WriteId,
 };
 
 /// Maximum number of times that the view timeout doubles. It doubles after every `f + 1`
@@ -129,15 +128,15 @@ impl HotStuffSpec {
 /// Catalogue entry for `HotStuff`: its description, fault tolerance and checked properties.
 pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "hotstuff",
-    also: &[],
+    aliases: &[],
     title: "leader-based BFT consensus on a chain of blocks, with linear message cost",
-    bears: "fewer than a third of replicas Byzantine, crashed or amnesiac; loss, delays and \
+    tolerates: "fewer than a third of replicas Byzantine, crashed or amnesiac; loss, delays and \
             partitions, as long as the network is eventually synchronous",
-    breaks: "if a third or more equivocate or lose their votes, conflicting blocks can commit; if \
+    fails_under: "if a third or more equivocate or lose their votes, conflicting blocks can commit; if \
              a third or more are silent, the chain halts",
-    ordinary: "In each view a leader proposes a block and collects a quorum of votes in three \
+    introduction: "In each view a leader proposes a block and collects a quorum of votes in three \
                phases, which commits it.",
-    words: Terminology {
+    terminology: Terminology {
         epoch: "view",
         length: "log",
         decided: "committed",
@@ -148,12 +147,12 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
     source: "Yin, Malkhi, Reiter, Golan Gueta and Abraham, HotStuff: BFT consensus with linearity \
              and responsiveness, PODC 2019",
     nodes: 4..=100,
-    lies: [
+    byzantine_behaviours: [
         "conflicting proposals; votes for a block that was never proposed",
         "as leader, requests that were already executed; otherwise votes as with `Contrary`",
         "that it knows of no prepared or committed block",
     ],
-    judged: &[
+    properties: &[
         "agreement",
         "validity",
         "linearizable",
@@ -279,8 +278,8 @@ impl Protocol for HotStuff {
         }
     }
 
-    fn calls(&self) -> Calls {
-        Calls { asks: Asks::All, matching: faults_tolerated(self.nodes) + 1 }
+    fn request_routing(&self) -> RequestRouting {
+        RequestRouting { recipients: Recipients::All, matching: faults_tolerated(self.nodes) + 1 }
     }
 
     fn forge(

@@ -71,7 +71,7 @@ impl Step<'_> {
         self.persist_view_if_stale();
         let vote = self.out.sign(TimeoutVote { view: self.state.view });
         self.state.store_timeout_vote(self.state.me, vote);
-        self.broadcast(&Message::Timeout { wish: vote, height: self.state.height() });
+        self.broadcast(&Message::Timeout { vote, height: self.state.height() });
         self.arm_retry();
         self.advance_if_timed_out();
     }
@@ -83,11 +83,11 @@ impl Step<'_> {
     /// It stores the previous view, because storing the current one would count as having voted in
     /// it.
     fn persist_view_if_stale(&mut self) {
-        let stored_view = self.state.promise.view;
+        let stored_view = self.state.voting_state.view;
         let lag = self.state.view.saturating_sub(stored_view);
         let lag_max = u64::from(faults_tolerated(self.hotstuff.nodes).max(1));
         if lag > lag_max {
-            let voting_state = &mut self.state.promise;
+            let voting_state = &mut self.state.voting_state;
             voting_state.view = self.state.view - 1;
             voting_state.voted = None;
             self.save();
@@ -114,8 +114,8 @@ impl Step<'_> {
 
         // Resend the latest vote of this view. Without one, the leader may still be waiting for
         // this replica's `NewView`.
-        let has_voted = self.state.promise.last_vote_in(self.state.view).is_some();
-        let last_vote = self.state.cast;
+        let has_voted = self.state.voting_state.last_vote_in(self.state.view).is_some();
+        let last_vote = self.state.last_vote;
         if has_voted && let Some(vote) = last_vote {
             if !self.is_leader() {
                 self.send(self.hotstuff.leader(self.state.view), Message::Vote(vote));

@@ -75,7 +75,7 @@ impl Step<'_> {
         let view = self.state.view;
         // A restart loses `proposal`, but the stored vote shows that the leader has been in this
         // view.
-        let has_proposed = self.state.proposal.is_some() || self.state.promise.view >= view;
+        let has_proposed = self.state.proposal.is_some() || self.state.voting_state.view >= view;
         if !self.is_leader() || has_proposed || !self.state.has_work() {
             return;
         }
@@ -104,7 +104,7 @@ impl Step<'_> {
     fn highest_prepare_certificate(&self) -> Option<Arc<Certificate>> {
         let new_views = self.state.new_views.values().filter(|(view, _)| *view == self.state.view);
         let reported = new_views.filter_map(|(_, high)| high.as_ref());
-        reported.chain(&self.state.promise.prepared).max_by_key(|high| high.view).cloned()
+        reported.chain(&self.state.voting_state.prepared).max_by_key(|high| high.view).cloned()
     }
 
     /// Builds a block of pending requests on top of the block that `high` certifies. Returns `None`
@@ -182,7 +182,7 @@ impl Step<'_> {
         branch: &Branch,
     ) {
         // Vote once per view, and only for a proposal from the current view's leader.
-        let has_voted = self.state.promise.view >= view;
+        let has_voted = self.state.voting_state.view >= view;
         if has_voted || view != self.state.view || from != self.hotstuff.leader(view) {
             let reason = if has_voted { Reason::Known } else { Reason::Invalid };
             return self.out.ignore(Reason::late(view, self.state.view, reason));
@@ -233,7 +233,7 @@ impl Step<'_> {
     /// the locked block, or have a certificate newer than the lock, which shows that a quorum has
     /// moved on.
     fn is_safe(&self, ancestors: &[Arc<Block>], high: Option<&Arc<Certificate>>) -> bool {
-        let Some(locked) = &self.state.promise.locked else { return true };
+        let Some(locked) = &self.state.voting_state.locked else { return true };
         // A lock at a height that is already decided no longer restricts the vote.
         let extends_lock = locked.block.height() <= self.state.height()
             || ancestors.iter().any(|block| block.id() == locked.block.id());
@@ -259,7 +259,7 @@ impl Step<'_> {
         }
         self.store_block(&certificate.block);
 
-        let promise = &mut self.state.promise;
+        let promise = &mut self.state.voting_state;
         let next_phase = match certificate.phase {
             Phase::Prepare if certificate.view > view_of(promise.prepared.as_ref()) => {
                 promise.prepared = Some(Arc::clone(certificate));
@@ -284,7 +284,7 @@ impl Step<'_> {
     /// Sends a vote to the leader, at most once per phase and view.
     fn vote(&mut self, phase: Phase, block: &Arc<Block>) {
         let view = self.state.view;
-        let promise = &mut self.state.promise;
+        let promise = &mut self.state.voting_state;
         let has_voted = promise.last_vote_in(view).is_some_and(|last| last >= phase);
         if has_voted || promise.view > view {
             return;
@@ -294,7 +294,7 @@ impl Step<'_> {
         self.save();
 
         let signed = self.out.sign(Vote { phase, view, block: block.id() });
-        self.state.cast = Some(signed);
+        self.state.last_vote = Some(signed);
         if self.is_leader() {
             self.on_vote(signed);
         } else {

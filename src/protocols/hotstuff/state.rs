@@ -21,7 +21,7 @@ use crate::sim::{Signed, Slot};
 /// The voting state that must survive a crash, so that a replica never votes twice or against its
 /// lock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Promise {
+pub struct VotingState {
     /// The last view in which the replica voted, or a later one that it has left without voting.
     pub view: u64,
     /// The last phase of `view` in which the replica voted.
@@ -32,7 +32,7 @@ pub struct Promise {
     pub locked: Option<Arc<Certificate>>,
 }
 
-impl Promise {
+impl VotingState {
     /// Returns the last phase in which the replica voted, if that was in `view`.
     pub(super) fn last_vote_in(&self, view: u64) -> Option<Phase> {
         if self.view == view { self.voted } else { None }
@@ -43,7 +43,7 @@ impl Promise {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// The voting state.
-    pub promise: Promise,
+    pub promise: VotingState,
     /// The undecided blocks that the replica holds, in no particular order.
     pub branch: Branch,
     /// The decided blocks, starting at height 1.
@@ -67,7 +67,7 @@ impl Stable {
 #[derive(Clone, Debug)]
 pub enum Delta {
     /// Replaces the stored voting state and the stored undecided blocks.
-    Promise(Promise, Branch),
+    Promise(VotingState, Branch),
     /// Appends a decided block.
     Decided(DecidedBlock),
 }
@@ -119,7 +119,7 @@ pub struct State {
     // Voting state and undecided blocks.
     /// The voting state that must survive a crash: the last vote, the newest prepare certificate
     /// and the lock.
-    pub promise: Promise,
+    pub voting_state: VotingState,
     /// The current view, starting at 1.
     pub view: u64,
     /// The certificate that let the replica enter the current view. A restart loses it.
@@ -135,13 +135,13 @@ pub struct State {
     /// Number of consecutive views that ended without a decision.
     pub failures: u32,
     /// Whether the view timer is armed.
-    pub times: bool,
+    pub is_view_timer_armed: bool,
     /// Whether the replica has sent a timeout vote for the current view.
-    pub wished: bool,
+    pub has_sent_timeout: bool,
     /// The last vote cast, kept for retransmission.
-    pub cast: Option<Signed<Vote>>,
+    pub last_vote: Option<Signed<Vote>>,
     /// For each replica, its timeout vote with the highest view number.
-    pub wishes: BTreeMap<u16, Signed<TimeoutVote>>,
+    pub timeout_votes: BTreeMap<u16, Signed<TimeoutVote>>,
 
     // State that is used only while this replica leads the view.
     /// The view and prepare certificate from each replica's newest `NewView` message.
@@ -167,17 +167,17 @@ impl State {
             slots: 0,
             store: Store::default(),
             pool: Pool::default(),
-            promise: Promise::default(),
+            voting_state: VotingState::default(),
             view: 1,
             entry: None,
             tree: BTreeMap::new(),
             waiting: None,
             early: None,
             failures: 0,
-            times: false,
-            wished: false,
-            cast: None,
-            wishes: BTreeMap::new(),
+            is_view_timer_armed: false,
+            has_sent_timeout: false,
+            last_vote: None,
+            timeout_votes: BTreeMap::new(),
             new_views: BTreeMap::new(),
             announced: None,
             proposal: None,
@@ -190,7 +190,7 @@ impl State {
     /// certificate is corrupt, so it and all later blocks must be fetched again. Returns one log
     /// entry per recovered request, and whether corruption was found.
     pub fn restore(&mut self, disk: &Stable) -> (Vec<Slot>, bool) {
-        self.promise = disk.promise.clone();
+        self.voting_state = disk.promise.clone();
         self.view = disk.promise.view.max(1);
         for block in &*disk.branch {
             self.tree.insert(block.id(), Arc::clone(block));
@@ -272,7 +272,7 @@ impl State {
     /// Returns the highest prepared block, if it is undecided and this replica has all blocks
     /// between it and the decided chain.
     pub fn open(&self) -> Option<&Arc<Block>> {
-        let block = &self.promise.prepared.as_ref()?.block;
+        let block = &self.voting_state.prepared.as_ref()?.block;
         (block.height() > self.height() && self.has_chain_to(block)).then_some(block)
     }
 
@@ -288,36 +288,36 @@ impl State {
     }
 
     pub(super) const fn is_view_timer_armed(&self) -> bool {
-        self.times
+        self.is_view_timer_armed
     }
 
     pub(super) const fn set_view_timer_armed(&mut self, is_armed: bool) {
-        self.times = is_armed;
+        self.is_view_timer_armed = is_armed;
     }
 
     /// Returns whether the replica has sent a timeout vote for the current view.
     pub(super) const fn has_timed_out(&self) -> bool {
-        self.wished
+        self.has_sent_timeout
     }
 
     pub(super) const fn mark_timed_out(&mut self) {
-        self.wished = true;
+        self.has_sent_timeout = true;
     }
 
     /// Returns each replica's timeout vote with the highest view number.
     pub(super) const fn timeout_votes(&self) -> &BTreeMap<u16, Signed<TimeoutVote>> {
-        &self.wishes
+        &self.timeout_votes
     }
 
     pub(super) fn store_timeout_vote(&mut self, signer: u16, vote: Signed<TimeoutVote>) {
-        self.wishes.insert(signer, vote);
+        self.timeout_votes.insert(signer, vote);
     }
 
     /// Resets the timeout state on entering a view, and drops the timeout votes for earlier views.
     pub(super) fn reset_timeouts(&mut self) {
-        self.wishes.retain(|_, vote| vote.value().view >= self.view);
-        self.times = false;
-        self.wished = false;
+        self.timeout_votes.retain(|_, vote| vote.value().view >= self.view);
+        self.is_view_timer_armed = false;
+        self.has_sent_timeout = false;
     }
 
     /// Counts the votes of one phase that this replica has collected as the leader.

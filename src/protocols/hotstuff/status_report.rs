@@ -29,12 +29,12 @@ impl HotStuff {
     /// the contents of the store.
     pub(super) fn node_report(&self, state: &State, rows: usize) -> Report {
         let leader = self.leader(state.view);
-        let last_vote = state.promise.last_vote_in(state.view).map_or("none yet", Phase::word);
+        let last_vote = state.voting_state.last_vote_in(state.view).map_or("none yet", Phase::name);
         let mut lines = vec![
             ("view", format!("{}, leader {}", state.view, Address::Node(leader))),
             ("last vote", last_vote.to_owned()),
-            ("prepared", describe_certificate(state.promise.prepared.as_deref())),
-            ("locked on", describe_certificate(state.promise.locked.as_deref())),
+            ("prepared", describe_certificate(state.voting_state.prepared.as_deref())),
+            ("locked on", describe_certificate(state.voting_state.locked.as_deref())),
             ("height", state.height().to_string()),
             ("failed views", state.failures.to_string()),
             ("mempool", format!("{} pending", state.pool.len())),
@@ -55,7 +55,7 @@ impl HotStuff {
             for phase in [Phase::Prepare, Phase::PreCommit, Phase::Commit] {
                 let votes = state.vote_count(phase);
                 if votes > 0 {
-                    lines.push(("votes", format!("{} {votes} of {needed}", phase.word())));
+                    lines.push(("votes", format!("{} {votes} of {needed}", phase.name())));
                 }
             }
         }

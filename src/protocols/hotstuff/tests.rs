@@ -105,7 +105,7 @@ impl Node {
     fn time_out(&mut self, by: &[u16], view: u64) {
         for by in by {
             let wish = sign(Address::Node(*by), TimeoutVote { view });
-            self.deliver(*by, Message::Timeout { wish, height: self.state.height() });
+            self.deliver(*by, Message::Timeout { vote: wish, height: self.state.height() });
         }
     }
 
@@ -215,7 +215,10 @@ fn replica_votes_once_per_phase_across_restarts() {
     assert_eq!(node.voted(), [(1, Phase::PreCommit)]);
     node.certified(Phase::PreCommit, 1, &mine);
     node.boot();
-    assert_eq!(node.state.promise.locked.as_ref().map(|lock| lock.block.id()), Some(mine.id()));
+    assert_eq!(
+        node.state.voting_state.locked.as_ref().map(|lock| lock.block.id()),
+        Some(mine.id())
+    );
     node.certified(Phase::PreCommit, 1, &mine);
     assert_eq!(node.voted(), []);
 }
@@ -230,7 +233,7 @@ fn a_later_view_is_entered_by_proof_alone() {
     // for the view 5 proposal delivered above, which carried no proof that view 5 had begun.
     for k in 1..=3 {
         let wish = sign(Address::Node(k), TimeoutVote { view: 4 });
-        node.deliver(k, Message::Timeout { wish, height: 0 });
+        node.deliver(k, Message::Timeout { vote: wish, height: 0 });
     }
     assert_eq!((node.state.view, node.voted()), (5, vec![]));
     let wrong = Entry::Wished([sign(Address::Node(1), TimeoutVote { view: 8 })].into());
@@ -239,8 +242,8 @@ fn a_later_view_is_entered_by_proof_alone() {
     // One Byzantine timeout vote must not make this replica change view or send a timeout vote of
     // its own.
     let wish = sign(Address::Node(2), TimeoutVote { view: u64::MAX });
-    node.deliver(2, Message::Timeout { wish, height: u64::MAX });
-    assert_eq!((node.state.view, node.state.wished), (5, false));
+    node.deliver(2, Message::Timeout { vote: wish, height: u64::MAX });
+    assert_eq!((node.state.view, node.state.has_sent_timeout), (5, false));
 }
 
 #[test]
@@ -339,10 +342,10 @@ fn replica_that_cannot_prove_its_view_times_out_in_it() {
     let mut node = Node::start();
     node.propose(2, &block(None, 1), None, Some(timeout_certificate(1)));
     node.time_out(&[1], 1);
-    assert!(!node.state.wished);
+    assert!(!node.state.has_sent_timeout);
     node.boot();
     node.time_out(&[1], 1);
-    assert_eq!((node.state.view, node.state.wished), (2, true));
+    assert_eq!((node.state.view, node.state.has_sent_timeout), (2, true));
 }
 
 #[test]

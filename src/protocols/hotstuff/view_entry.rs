@@ -60,7 +60,7 @@ impl Step<'_> {
             return;
         }
         let view = self.state.view;
-        let high = self.state.promise.prepared.clone();
+        let high = self.state.voting_state.prepared.clone();
         let branch = self.undecided_ancestors(high.as_ref());
         self.send(self.hotstuff.leader(view), Message::NewView { view, high, branch });
     }

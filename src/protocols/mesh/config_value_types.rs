@@ -30,7 +30,7 @@ impl<T> Default for Named<T> {
 
 impl<T> Named<T> {
     /// Returns the index of the first entry with this name.
-    pub fn place(&self, name: &str) -> Option<usize> {
+    pub fn index_of(&self, name: &str) -> Option<usize> {
         self.0.iter().position(|(candidate, _)| candidate == name)
     }
 
@@ -50,6 +50,20 @@ impl<T> Named<T> {
     /// Returns the names in file order.
     pub fn names(&self) -> Vec<&str> {
         self.iter().map(|(name, _)| name).collect()
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(super) fn name_at(&self, index: usize) -> &str {
+        let (name, _) = &self.0[index];
+        name
+    }
+
+    pub(super) fn value_at(&self, index: usize) -> &T {
+        let (_, value) = &self.0[index];
+        value
     }
 }
 

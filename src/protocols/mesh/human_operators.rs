@@ -26,10 +26,10 @@ impl Step<'_> {
             return self.end_incident_response();
         }
 
-        let failure_threshold = self.service.spec.check.failure_threshold();
-        let operators = &mut self.state.people;
-        operators.misses = operators.misses.saturating_add(1);
-        if operators.misses < failure_threshold || operators.at_work {
+        let failure_threshold = self.service.spec.effective_check().failure_threshold;
+        let operators = &mut self.state.operators;
+        operators.failed_checks = operators.failed_checks.saturating_add(1);
+        if operators.failed_checks < failure_threshold || operators.at_work {
             return;
         }
         operators.at_work = true;
@@ -42,17 +42,17 @@ impl Step<'_> {
         // After the diagnosis, the operators try their tools and also start a manual repair.
         // Whichever succeeds first ends the outage.
         let diagnosis_time = repairs.after;
-        let manual_repair_time = &repairs.by_hand.0;
+        let manual_repair_time = &repairs.manual_repair_time.0;
         let earliest = diagnosis_time + *manual_repair_time.start();
         let latest = diagnosis_time + *manual_repair_time.end();
-        self.arm(Timer::TRY_TOOLS, diagnosis_time);
-        self.out.arm(Timer::MANUAL_REPAIR, earliest..=latest);
+        self.arm(Timer::TryTools, diagnosis_time);
+        self.out.arm(Timer::ManualRepair, earliest..=latest);
     }
 
     /// Makes the operators try their repair tools, by calling the services that those tools depend
     /// on.
     pub fn try_repair_tools(&mut self) {
-        if self.state.people.at_work {
+        if self.state.operators.at_work {
             self.start_internal_job(WorkOrigin::Repair);
         }
     }
@@ -66,7 +66,7 @@ impl Step<'_> {
     /// Handles the result of the operators' attempt to use their repair tools. If the tools work,
     /// repairs the system. Otherwise reports that the operators are locked out, and retries later.
     pub fn on_tools_result(&mut self, tools_work: bool) {
-        let operators = &mut self.state.people;
+        let operators = &mut self.state.operators;
         if !operators.at_work {
             return;
         }
@@ -82,15 +82,15 @@ impl Step<'_> {
     }
 
     pub fn try_tools_later(&mut self) {
-        let monitoring_interval = self.service.spec.check.interval();
-        self.arm(Timer::TRY_TOOLS, monitoring_interval);
+        let monitoring_interval = self.service.spec.effective_check().interval;
+        self.arm(Timer::TryTools, monitoring_interval);
     }
 
     /// Undoes all admin commands and repairs any other faults.
     pub fn repair(&mut self) {
-        let services = &self.graph.parts;
+        let services = &self.graph.services;
         for command in services.iter().filter_map(|service| service.spec.command.as_ref()) {
-            for instance in self.graph.instances(&command.stops) {
+            for instance in self.graph.instances(&command.target) {
                 self.out.send(instance, Message::Start);
             }
         }
@@ -100,10 +100,10 @@ impl Step<'_> {
     }
 
     fn end_incident_response(&mut self) {
-        let operators = mem::take(&mut self.state.people);
+        let operators = mem::take(&mut self.state.operators);
         if operators.at_work {
-            self.out.disarm(Timer::TRY_TOOLS);
-            self.out.disarm(Timer::MANUAL_REPAIR);
+            self.out.disarm(Timer::TryTools);
+            self.out.disarm(Timer::ManualRepair);
         }
         if operators.locked_out {
             self.report_recovered(LOCKED_OUT);
@@ -123,9 +123,9 @@ impl Step<'_> {
 
 /// The state of a team of operators.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct People {
+pub struct OperatorTeam {
     /// Number of consecutive failed monitoring checks.
-    pub misses: u16,
+    pub failed_checks: u16,
     /// Whether an incident response is in progress.
     pub at_work: bool,
     /// Whether the operators' tools failed because they depend on the failed service.

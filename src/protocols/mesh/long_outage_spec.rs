@@ -84,7 +84,8 @@ pub struct ActionSpec {
     /// The name of the service whose instances the action applies to.
     pub on: String,
     /// What the action does to each instance of the target service.
-    pub does: Action,
+    #[serde(rename = "does")]
+    pub effect: Action,
 }
 
 /// What operators can do to the instances of a service.

@@ -44,7 +44,7 @@ pub enum Message {
         with: Answer,
     },
     /// A health report: the sender passed its health check and can receive requests.
-    Well,
+    HealthReport,
     /// The sender is shutting down. Receivers stop sending it requests and close its connections.
     Leaving,
     /// The sender's metrics, for the autoscaler.
@@ -61,7 +61,7 @@ pub enum Message {
         /// Index of the service to stop.
         part: u16,
         /// Number of instances to stop.
-        copies: u16,
+        instances: u16,
     },
     /// Commands an instance to stop.
     Stop {
@@ -165,7 +165,7 @@ pub(super) static LEAVING: MessageKind =
 pub(super) static LOAD: MessageKind =
     MessageKind { name: "Load", glyph: '∙', nature: MessageClass::Probe, fields: &["busy"] };
 
-/// `Message::May`, which requests approval for an admin command that stops `copies` instances.
+/// `Message::May`, which requests approval for an admin command that stops `instances` instances.
 pub static APPROVAL_REQUEST: MessageKind = MessageKind {
     name: "Command?",
     glyph: '!',
@@ -188,11 +188,11 @@ impl Message {
             }
             Message::Probe { call } => MessageSummary::new(&REQUEST, [call as u64, 0, 0, 0]),
             Message::Answer { call, with: status } => response_summary(call, status),
-            Message::Well => MessageSummary::new(&HEALTH_REPORT, [0; 4]),
+            Message::HealthReport => MessageSummary::new(&HEALTH_REPORT, [0; 4]),
             Message::Leaving => MessageSummary::new(&LEAVING, [0; 4]),
             // `busy` is in thousandths of a worker, and the trace shows whole workers.
             Message::Load { busy, .. } => MessageSummary::new(&LOAD, [busy / 1_000, 0, 0, 0]),
-            Message::May { copies: instances, .. } => {
+            Message::May { instances, .. } => {
                 MessageSummary::new(&APPROVAL_REQUEST, [instances as u64, 0, 0, 0])
             }
             Message::Stop { .. } => MessageSummary::new(&STOP, [0; 4]),

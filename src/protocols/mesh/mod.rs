@@ -32,16 +32,15 @@
 //!
 //! Non-goals: request payloads.
 
-mod accessors;
 mod coldness;
 pub mod config_value_types;
 pub(crate) mod facts;
+pub(crate) mod field_hints;
 mod health_check_spec;
 pub mod human_operators;
 mod instance;
 mod long_outage_spec;
 pub(crate) mod message;
-pub(crate) mod renamed_fields;
 pub mod resolved_graph;
 pub mod spec;
 pub mod validate;
@@ -58,16 +57,13 @@ pub use long_outage_spec::{Action, ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSp
 pub use message::{Answer, Message};
 pub use resolved_graph::{Kind, ResolvedService, ServiceGraph};
 pub use spec::{
-    AutoscaleSpec, CheckSpec, CommandSpec, KeepsSpec, KindSpec, LivenessSpec, MeshSpec, NeedSpec,
-    PartSpec, QueueSpec, RepairsSpec, Stale,
+    AutoscaleSpec, CacheSpec, CommandSpec, DependencySpec, HealthCheckSpec, KindSpec, LivenessSpec,
+    MeshSpec, QueueSpec, RepairsSpec, ServiceSpec, Stale,
 };
 pub use validate::{InvalidGraph, PathSegment};
 
+use self::config_value_types::ServiceTime;
 use super::{Entry, ProtocolSpec};
-#[doc(hidden)]
-pub use crate::compat::modules::protocols_mesh::*;
-#[doc(hidden)]
-pub use crate::compat::types::protocols_mesh::*;
 use crate::sim::{
     Address, ByzantineSigner, Event, Exit, HealthMessage, LieKind, MessageSummary, NodeStatus,
     Outbox, ProbeKind, Protocol, Rejection, Report, Span, Terminology, TimerKind, Utilisation,
@@ -76,28 +72,28 @@ use crate::sim::{
 /// The service graph's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "mesh",
-    also: &["services", "your own system"],
+    aliases: &["services", "your own system"],
     title: "your own services, with dependencies, pools, queues, retries and health checks",
     // The faults that the system tolerates. `breaks` has those that it does not.
-    bears: "whatever its configuration allows for: spare instances, short queues, retries in one \
+    tolerates: "whatever its configuration allows for: spare instances, short queues, retries in one \
             layer only",
-    breaks: "a slow service exhausts the connection pools of its callers; retries multiply across \
+    fails_under: "a slow service exhausts the connection pools of its callers; retries multiply across \
              layers; a health check that depends on other services removes healthy instances",
     // How the system works without faults.
-    ordinary: "Users send requests to a service, which calls its dependencies in turn. Each \
+    introduction: "Users send requests to a service, which calls its dependencies in turn. Each \
                instance reports its health periodically.",
     // What the display calls the generic fields of a node's status.
-    words: Terminology { length: "busy", card: "connections", ..Terminology::NONE },
+    terminology: Terminology { length: "busy", card: "connections", ..Terminology::NONE },
     source: "Little 1961; Erlang 1917; Bronson et al., HotOS 2021",
     nodes: 1..=1_000,
     // What a Byzantine instance sends, in the order of the `LieKind`s in `forge`.
-    lies: [
+    byzantine_behaviours: [
         "an error instead of a response, to some callers",
         "a stale response",
         "that its queue is full",
     ],
     // The properties that are checked in each run.
-    judged: &[
+    properties: &[
         "served",
         "whole",
         "fresh",
@@ -136,30 +132,40 @@ pub static ENTRY: Entry = Entry {
 
 /// Returns a typical three-tier system: web, application and database.
 pub fn example() -> MeshSpec {
-    let users = PartSpec {
-        calls: Some(PerTime::second(50)),
-        needs: one_dependency("web", NeedSpec { timeout: Span::secs(3), ..NeedSpec::default() }),
-        ..PartSpec::default()
+    let users = ServiceSpec {
+        rate: Some(PerTime::second(50)),
+        depends_on: one_dependency(
+            "web",
+            DependencySpec { timeout: Span::secs(3), ..DependencySpec::default() },
+        ),
+        ..ServiceSpec::default()
     };
-    let web = PartSpec {
-        copies: 2,
-        takes: Span::millis(2),
-        needs: one_dependency("api", NeedSpec { timeout: Span::secs(2), ..NeedSpec::default() }),
-        ..PartSpec::default()
+    let web = ServiceSpec {
+        replicas: 2,
+        service_time: ServiceTime::Mean(Span::millis(2)),
+        depends_on: one_dependency(
+            "api",
+            DependencySpec { timeout: Span::secs(2), ..DependencySpec::default() },
+        ),
+        ..ServiceSpec::default()
     };
-    let small_pool = NeedSpec { pool: 10, timeout: Span::secs(1), ..NeedSpec::default() };
-    let api = PartSpec {
-        takes: Span::millis(5),
-        needs: one_dependency("db", small_pool),
-        ..PartSpec::default()
+    let small_pool =
+        DependencySpec { pool: 10, timeout: Span::secs(1), ..DependencySpec::default() };
+    let api = ServiceSpec {
+        service_time: ServiceTime::Mean(Span::millis(5)),
+        depends_on: one_dependency("db", small_pool),
+        ..ServiceSpec::default()
     };
-    let db = PartSpec { takes: Span::millis(20), ..PartSpec::default() };
+    let db =
+        ServiceSpec { service_time: ServiceTime::Mean(Span::millis(20)), ..ServiceSpec::default() };
 
     let services = [("users", users), ("web", web), ("api", api), ("db", db)];
-    MeshSpec { parts: Named(services.map(|(name, service)| (name.to_owned(), service)).to_vec()) }
+    MeshSpec {
+        services: Named(services.map(|(name, service)| (name.to_owned(), service)).to_vec()),
+    }
 }
 
-fn one_dependency(name: &str, spec: NeedSpec) -> Named<NeedSpec> {
+fn one_dependency(name: &str, spec: DependencySpec) -> Named<DependencySpec> {
     Named(vec![(name.to_owned(), spec)])
 }
 
@@ -187,24 +193,24 @@ pub enum Timer {
     /// The backoff delay before the retry with this ID has elapsed.
     Again(u32),
     /// Run the periodic health check.
-    Beat,
+    HealthCheck,
     /// An instance of a dependency has missed too many health reports.
     Silence {
         /// Index of the dependency in the calling service's `needs` list.
         need: usize,
         /// The address of the instance whose health reports are overdue.
-        copy: Address,
+        instance: Address,
     },
     /// Revalidate the cache.
     Renew,
     /// Time to issue the admin command that this service is configured with.
-    Order,
+    AdminCommand,
     /// The admin command that stopped this instance was not confirmed in time, so roll it back.
     Undo,
     /// The operators try to repair the system with their tools.
-    Tools,
+    TryTools,
     /// The operators have finished a manual repair.
-    Hands,
+    ManualRepair,
     /// The call attempt with this ID is slow, so send a hedged (duplicate) request.
     Hedge(u32),
     /// Run the periodic liveness probe.
@@ -314,7 +320,7 @@ impl Protocol for Mesh {
         status_report::node_report(&self.layout, self.service_of(state.me), state)
     }
 
-    fn pressure(&self, state: &State) -> Option<Utilisation> {
+    fn utilisation(&self, state: &State) -> Option<Utilisation> {
         Some(status_report::utilisation(self.service_of(state.me), state))
     }
 
@@ -328,13 +334,13 @@ impl Protocol for Mesh {
             Timer::Work(_) => WORK_TIMER,
             Timer::Reply(_) => "timeout",
             Timer::Again(_) => "retry",
-            Timer::Beat => "health check",
+            Timer::HealthCheck => "health check",
             Timer::Silence { .. } => "silence",
             Timer::Renew => "renewal",
-            Timer::Order => "command",
+            Timer::AdminCommand => "command",
             Timer::Undo => "unconfirmed",
-            Timer::Tools => "tools",
-            Timer::Hands => "by hand",
+            Timer::TryTools => "tools",
+            Timer::ManualRepair => "by hand",
             Timer::Hedge(_) => "hedge timer",
             Timer::Liveness => "liveness probe",
             Timer::ProbeTimeout(_) => "probe timeout",
@@ -358,31 +364,31 @@ impl Protocol for Mesh {
     }
 
     /// Returns whether a timer models the time spent processing a request.
-    fn works(timer: &Timer) -> bool {
+    fn is_service_time(timer: &Timer) -> bool {
         matches!(timer, Timer::Work(_))
     }
 
     /// Returns the instance whose message a timeout is waiting for.
-    fn awaited(&self, state: &State, timer: &Timer) -> Option<Address> {
+    fn awaited_node(&self, state: &State, timer: &Timer) -> Option<Address> {
         match timer {
             Timer::Reply(attempt) => state.attempts.get(attempt)?.target,
-            Timer::Silence { copy: instance, .. } => Some(*instance),
+            Timer::Silence { instance, .. } => Some(*instance),
             _ => None,
         }
     }
 
     /// Returns whether `node` depends on `target`, directly or transitively.
-    fn needs(&self, node: Address, target: Address) -> bool {
+    fn may_depend_on(&self, node: Address, target: Address) -> bool {
         self.layout.reaches(node, target)
     }
 
     /// Translates a message into the health message that a client understands, if there is one.
-    fn aside(msg: &Message) -> Option<HealthMessage> {
+    fn as_health_message(msg: &Message) -> Option<HealthMessage> {
         match msg {
-            Message::Well => Some(HealthMessage::Pong(0)),
+            Message::HealthReport => Some(HealthMessage::Pong(0)),
             // Tell the client that the sending instance is gone. The client ignores the address in
             // `Ill` and uses the message's sender, so `Node(1)` is only a placeholder.
-            Message::Leaving => Some(HealthMessage::Ill(Address::Node(1), Span::ZERO)),
+            Message::Leaving => Some(HealthMessage::Unhealthy(Address::Node(1), Span::ZERO)),
             _ => None,
         }
     }
@@ -398,8 +404,8 @@ impl Protocol for Mesh {
         let Message::Answer { call, with: status } = *msg else { return None };
         let forged = match signer.lie_kind() {
             // `Contrary` turns a success into an error, and an error into a success.
-            LieKind::Contrary if status.serves() => Answer::Failed,
-            LieKind::Contrary => Answer::Whole,
+            LieKind::Opposite if status.serves() => Answer::Failed,
+            LieKind::Opposite => Answer::Whole,
             LieKind::Value => Answer::Old,
             LieKind::Denial => Answer::Busy,
         };

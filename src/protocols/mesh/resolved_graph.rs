@@ -3,8 +3,8 @@
 //! Services that generate requests are external and run as clients. The instances of all other
 //! services are nodes, numbered in file order.
 //!
-//! A service is identified by its index in `ServiceGraph::parts`, and a dependency by its index in
-//! the calling service's `needs` list.
+//! A service is identified by its index in `ServiceGraph::services`, and a dependency by its index in
+//! the calling service's `dependencies` list.
 //!
 //! For example, `users` (a traffic source), `web` (two instances) and `db` become client 1, nodes 1
 //! and 2, and node 3.
@@ -15,9 +15,7 @@
 use std::iter;
 
 use super::config_value_types::{ServiceTime, Times};
-use super::spec::{KindSpec, MeshSpec, NeedSpec, PartSpec};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_mesh_service_graph::*;
+use super::spec::{DependencySpec, KindSpec, MeshSpec, ServiceSpec};
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::sim::{Address, Op, Span};
 
@@ -25,14 +23,14 @@ use crate::sim::{Address, Op, Span};
 #[derive(Clone, Debug)]
 pub struct ResolvedService {
     pub name: String,
-    /// The service's configuration. If the service is autoscaled, its instance count (`copies`) is
+    /// The service's configuration. If the service is autoscaled, its instance count (`replicas`) is
     /// set to the autoscaler's maximum.
-    pub spec: PartSpec,
+    pub spec: ServiceSpec,
     /// The node number of the service's first instance, or its client number if it is a traffic
     /// source.
-    pub first: u16,
+    pub first_instance: u16,
     /// Indices of the services that this one depends on, in the order in which the file lists them.
-    pub needs: Vec<usize>,
+    pub dependencies: Vec<usize>,
     /// All instances of the services that depend on this one. They receive its health reports.
     pub callers: Vec<Address>,
     /// For each service index, whether this service depends on it, directly or transitively.
@@ -43,7 +41,7 @@ pub struct ResolvedService {
     /// Number of instances running at the start. The rest are on standby until the autoscaler adds
     /// them.
     pub(crate) min_instances: u16,
-    /// The dependencies in the order in which a request calls them, as indices into `needs`.
+    /// The dependencies in the order in which a request calls them, as indices into `dependencies`.
     pub(crate) call_order: Vec<usize>,
     /// The instances that download the update that this service publishes, in staged rollout order.
     /// Those that an autoscaler may add belong to no stage.
@@ -57,36 +55,29 @@ impl ResolvedService {
     }
 
     /// Iterates over the addresses of the service's instances.
-    pub fn copies(&self) -> impl Iterator<Item = Address> + use<> {
+    pub fn instances(&self) -> impl Iterator<Item = Address> + use<> {
         let is_client = self.is_outside();
         // One client models all the users of a traffic source.
-        let count = if is_client { 1 } else { self.spec.copies };
+        let count = if is_client { 1 } else { self.spec.replicas };
         let to_address = if is_client { Address::Client } else { Address::Node };
-        (self.first..self.first + count).map(to_address)
+        (self.first_instance..self.first_instance + count).map(to_address)
     }
 
     /// Returns the mean time that the service itself spends on a request of type `kind`.
-    pub fn takes(&self, kind: Kind) -> Span {
+    pub fn mean_service_time_of(&self, kind: Kind) -> Span {
         self.service_time(kind).mean()
     }
 
     /// Returns the mean time that the service itself spends on a request of the default type.
     pub(crate) fn mean_service_time(&self) -> Span {
-        self.takes(Kind::default())
+        self.mean_service_time_of(Kind::default())
     }
 
     /// Returns the distribution of the service time for requests of type `kind`. The type's own
     /// settings override those of the service.
     pub(crate) fn service_time(&self, kind: Kind) -> ServiceTime {
-        if let Some(overrides) = self.overrides_for(kind) {
-            if let Some(distribution) = overrides.service_time {
-                return distribution;
-            }
-            if let Some(mean) = overrides.takes {
-                return ServiceTime::Mean(mean);
-            }
-        }
-        self.spec.service_time.unwrap_or(ServiceTime::Mean(self.spec.takes))
+        let own = self.overrides_for(kind).and_then(|overrides| overrides.service_time);
+        own.unwrap_or(self.spec.service_time)
     }
 
     /// Returns whether the service time alone exceeds `limit` in at least 1% of requests.
@@ -97,19 +88,19 @@ impl ResolvedService {
     /// Creates the client-side load balancer that a caller uses to choose among this service's
     /// instances.
     pub(crate) fn load_balancer(&self) -> LoadBalancer {
-        let panic_threshold = self.spec.check.keep;
-        LoadBalancer::new(self.first, self.spec.copies, panic_threshold)
+        let panic_threshold = self.spec.effective_check().panic_threshold;
+        LoadBalancer::new(self.first_instance, self.spec.replicas, panic_threshold)
             .with_policy(self.spec.balancer, self.min_instances)
     }
 
     /// Returns the number of calls that a request of type `kind` makes to a dependency.
     pub fn times(&self, dependency: usize, kind: Kind) -> Times {
         if let Some(overrides) = self.overrides_for(kind)
-            && let Some(times) = overrides.times.get(self.dependency_name(dependency))
+            && let Some(times) = overrides.per_request.get(self.dependency_name(dependency))
         {
             return *times;
         }
-        self.dependency_spec(dependency).times
+        self.dependency_spec(dependency).per_request
     }
 
     /// Returns this service's overrides for a request type. The default type has none.
@@ -125,8 +116,25 @@ impl ResolvedService {
     }
 
     /// Returns the configuration of the dependency at this index.
-    pub fn need(&self, dependency: usize) -> &NeedSpec {
-        self.spec.needs.value_at(dependency)
+    pub fn need(&self, dependency: usize) -> &DependencySpec {
+        self.spec.depends_on.value_at(dependency)
+    }
+
+    pub(super) const fn first_address(&self) -> Address {
+        Address::Node(self.first_instance)
+    }
+
+    pub(super) fn dependency_count(&self) -> usize {
+        self.dependencies.len()
+    }
+
+    pub(super) fn dependency_name(&self, dependency: usize) -> &str {
+        self.spec.depends_on.name_at(dependency)
+    }
+
+    /// Returns how this service calls the dependency at this index.
+    pub(super) fn dependency_spec(&self, dependency: usize) -> &DependencySpec {
+        self.spec.depends_on.value_at(dependency)
     }
 }
 
@@ -134,12 +142,12 @@ impl ResolvedService {
 #[derive(Clone, Debug)]
 pub struct ServiceGraph {
     /// The services, in file order.
-    pub parts: Vec<ResolvedService>,
+    pub services: Vec<ResolvedService>,
     /// Names of the request types (such as `checkout`) that the service graph declares.
     pub kinds: Vec<String>,
-    /// For each node, the index in `parts` of the service that it is an instance of.
+    /// For each node, the index in `services` of the service that it is an instance of.
     service_of_node: Vec<usize>,
-    /// For each client, the index in `parts` of its traffic source.
+    /// For each client, the index in `services` of its traffic source.
     service_of_client: Vec<usize>,
     /// The state of the `cache_refresh` switch.
     pub(super) refreshes_caches: bool,
@@ -169,7 +177,7 @@ impl ServiceGraph {
         let mut services = Vec::new();
         let mut service_of_node = Vec::new();
         let mut service_of_client = Vec::new();
-        for (index, (_, service)) in spec.parts.iter().enumerate() {
+        for (index, (_, service)) in spec.services.iter().enumerate() {
             if service.is_traffic_source() {
                 let client_number = service_of_client.len() as u16 + 1;
                 services.push(resolve_service(spec, index, client_number, &kinds));
@@ -187,22 +195,16 @@ impl ServiceGraph {
             services[index].callers = callers(&services, index);
             services[index].subscribers = subscribers(&services, &services[index].name);
         }
-        ServiceGraph {
-            parts: services,
-            kinds,
-            service_of_node,
-            service_of_client,
-            refreshes_caches: true,
-        }
+        ServiceGraph { services, kinds, service_of_node, service_of_client, refreshes_caches: true }
     }
 
     pub(crate) fn has_cache(&self) -> bool {
-        self.parts.iter().any(|service| service.spec.cache().is_some())
+        self.services.iter().any(|service| service.spec.cache.is_some())
     }
 
     /// Returns the service that `node` is an instance of.
-    pub fn of(&self, node: Address) -> Option<&ResolvedService> {
-        self.parts.get(self.index_of_node(node)?)
+    pub fn service_of(&self, node: Address) -> Option<&ResolvedService> {
+        self.services.get(self.index_of_node(node)?)
     }
 
     /// Returns the index of the service that `node` is an instance of, or `None` for a client.
@@ -214,8 +216,9 @@ impl ServiceGraph {
     /// Returns whether `node` takes messages from a queue.
     pub(crate) fn is_consumer(&self, node: Address) -> bool {
         let Some(index) = self.index_of(node) else { return false };
-        let mut queues = self.parts.iter().filter(|service| service.spec.message_queue.is_some());
-        queues.any(|queue| queue.needs.contains(&index))
+        let mut queues =
+            self.services.iter().filter(|service| service.spec.message_queue.is_some());
+        queues.any(|queue| queue.dependencies.contains(&index))
     }
 
     /// Returns the mean number of calls to the service `target` that one request of type `kind` to
@@ -225,7 +228,7 @@ impl ServiceGraph {
     /// a message queue do not count, because no request waits for them.
     pub(crate) fn mean_calls_to(&self, from: usize, kind: Kind, target: usize) -> f64 {
         let mut callers = Vec::new();
-        for (index, service) in self.parts.iter().enumerate() {
+        for (index, service) in self.services.iter().enumerate() {
             if index != target && service.reaches[target] && service.spec.message_queue.is_none() {
                 callers.push(index);
             }
@@ -233,12 +236,12 @@ impl ServiceGraph {
 
         // Each pass carries the counts at least one hop further from the target, so one pass per
         // caller covers the longest chain of calls.
-        let mut calls_to_target = vec![0.0; self.parts.len()];
+        let mut calls_to_target = vec![0.0; self.services.len()];
         calls_to_target[target] = 1.0;
         for _ in 0..callers.len() {
             for &caller in &callers {
                 calls_to_target[caller] =
-                    calls_via_dependencies(&self.parts[caller], kind, &calls_to_target);
+                    calls_via_dependencies(&self.services[caller], kind, &calls_to_target);
             }
         }
         calls_to_target[from]
@@ -246,11 +249,11 @@ impl ServiceGraph {
 
     /// Iterates over the instances of the service called `name`.
     pub(crate) fn instances(&self, name: &str) -> impl Iterator<Item = Address> + use<> {
-        let service = self.parts.iter().find(|service| service.name == name);
+        let service = self.services.iter().find(|service| service.name == name);
         service.map(ResolvedService::instances).into_iter().flatten()
     }
 
-    /// Returns the index in `parts` of the service or traffic source that an address belongs to.
+    /// Returns the index in `services` of the service or traffic source that an address belongs to.
     pub(crate) fn index_of(&self, address: Address) -> Option<usize> {
         match address {
             Address::Node(_) => self.service_of_node.get(address.index()).copied(),
@@ -266,9 +269,9 @@ impl ServiceGraph {
         caller: Address,
         callee: Address,
     ) -> Option<(&ResolvedService, usize)> {
-        let service = &self.parts[self.index_of(caller)?];
+        let service = &self.services[self.index_of(caller)?];
         let callee_index = self.index_of(callee)?;
-        let dependency = service.needs.iter().position(|&index| index == callee_index)?;
+        let dependency = service.dependencies.iter().position(|&index| index == callee_index)?;
         Some((service, dependency))
     }
 
@@ -277,40 +280,48 @@ impl ServiceGraph {
     pub fn reaches(&self, node: Address, target: Address) -> bool {
         let Some(from) = self.index_of_node(node) else { return false };
         let Some(to) = self.index_of_node(target) else { return false };
-        self.parts[from].reaches[to]
+        self.services[from].reaches[to]
     }
 
     /// Iterates over all instances with their display names: `web.2` for the second instance, or
     /// `db` for an only instance.
     pub fn members(&self) -> impl Iterator<Item = (Address, String)> {
-        self.parts.iter().flat_map(named_instances)
+        self.services.iter().flat_map(named_instances)
+    }
+
+    /// Returns the service that `caller` calls as its dependency at this index.
+    pub(super) fn callee(&self, caller: &ResolvedService, dependency: usize) -> &ResolvedService {
+        &self.services[caller.dependencies[dependency]]
     }
 }
 
 /// Resolves the service at `index`, except for the fields that depend on other resolved services.
-/// `first` is the node or client number of its first instance.
+/// `first_instance` is the node or client number of its first instance.
 fn resolve_service(
     graph: &MeshSpec,
     index: usize,
-    first: u16,
+    first_instance: u16,
     kinds: &[String],
 ) -> ResolvedService {
-    let spec = graph.parts.value_at(index);
-    let dependencies = &spec.needs;
+    let spec = graph.services.value_at(index);
+    let dependencies = &spec.depends_on;
     let call_order = if spec.call_order.is_empty() {
         (0..dependencies.len()).collect()
     } else {
         spec.call_order.iter().filter_map(|name| dependencies.index_of(name)).collect()
     };
     ResolvedService {
-        name: graph.parts.name_at(index).to_owned(),
-        spec: PartSpec { copies: spec.max_instances(), ..spec.clone() },
-        first,
-        needs: dependencies.iter().filter_map(|(name, _)| graph.parts.index_of(name)).collect(),
+        name: graph.services.name_at(index).to_owned(),
+        spec: ServiceSpec { replicas: spec.max_instances(), ..spec.clone() },
+        first_instance,
+        dependencies: dependencies
+            .iter()
+            .filter_map(|(name, _)| graph.services.index_of(name))
+            .collect(),
         callers: Vec::new(),
         reaches: Vec::new(),
         kinds: kinds.iter().map(|kind| spec.kinds.get(kind).cloned()).collect(),
-        min_instances: spec.copies,
+        min_instances: spec.replicas,
         call_order,
         subscribers: Vec::new(),
     }
@@ -322,7 +333,7 @@ fn transitive_dependencies(services: &[ResolvedService], from: usize) -> Vec<boo
     let mut is_reached = vec![false; services.len()];
     let mut to_visit = vec![from];
     while let Some(caller) = to_visit.pop() {
-        for &callee in &services[caller].needs {
+        for &callee in &services[caller].dependencies {
             if !is_reached[callee] {
                 is_reached[callee] = true;
                 to_visit.push(callee);
@@ -334,7 +345,7 @@ fn transitive_dependencies(services: &[ResolvedService], from: usize) -> Vec<boo
 
 /// Lists the instances of all services that depend directly on the one at index `callee`.
 fn callers(services: &[ResolvedService], callee: usize) -> Vec<Address> {
-    let callers = services.iter().filter(|service| service.needs.contains(&callee));
+    let callers = services.iter().filter(|service| service.dependencies.contains(&callee));
     callers.flat_map(ResolvedService::instances).collect()
 }
 
@@ -352,7 +363,7 @@ fn subscribers(services: &[ResolvedService], publisher: &str) -> Vec<Address> {
 /// Returns the mean number of calls to some target that a request to `service` causes.
 /// `calls_to_target` holds the same number for each service that it may call.
 fn calls_via_dependencies(service: &ResolvedService, kind: Kind, calls_to_target: &[f64]) -> f64 {
-    let calls_via = |dependency: usize| calls_to_target[service.needs[dependency]];
+    let calls_via = |dependency: usize| calls_to_target[service.dependencies[dependency]];
     let calls_of_steps = service.call_order.iter().map(|&dependency| {
         let via_fallback = service.fallback(dependency).map_or(0.0, calls_via);
         service.times(dependency, kind).mean() * (calls_via(dependency) + via_fallback)

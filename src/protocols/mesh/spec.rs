@@ -2,18 +2,12 @@
 //!
 //! Defaults represent an unconfigured system and are not recommendations. `docs/service-graphs.md`
 //! compares them with those of common products.
-//!
-//! Replays store a hash of the serialised scenario, so that text must not change between releases.
-//! A renamed field is therefore still written under its original name (see `renamed_fields`). A
-//! field added in a later release is omitted while it has its default value.
-//!
-//! The Rust names are the original ones too: a `PartSpec` is a service, a `NeedSpec` a dependency
-//! and a `KeepsSpec` a cache. Each `serde` attribute shows the name that files use now.
 
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 use super::config_value_types::{Named, PerTime, ServiceTime, Times, names_or_map};
-pub use super::health_check_spec::CheckSpec;
+pub use super::health_check_spec::HealthCheckSpec;
+use super::health_check_spec::UNCHECKED;
 use super::long_outage_spec::{ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
 use crate::mechanisms::circuit_breaker::{Breaker, BreakerSpec};
 use crate::mechanisms::load_balancer::Balancer;
@@ -25,30 +19,7 @@ use crate::sim::{Rate, Span, SpanRange};
 #[serde(transparent)]
 pub struct MeshSpec {
     /// The services by name, in file order.
-    #[serde(deserialize_with = "deserialize_services")]
-    pub parts: Named<PartSpec>,
-}
-
-/// Deserialises the services. A file may give a mean service time as either `service_time` or
-/// `takes`. Both are stored in `takes`, so that the scenario's hash does not depend on which name
-/// the file uses.
-fn deserialize_services<'de, D: Deserializer<'de>>(
-    deserializer: D,
-) -> Result<Named<PartSpec>, D::Error> {
-    let mut services = Named::<PartSpec>::deserialize(deserializer)?;
-    for (_, service) in &mut services.0 {
-        if let Some(ServiceTime::Mean(mean)) = service.service_time {
-            service.takes = mean;
-            service.service_time = None;
-        }
-        for (_, kind) in &mut service.kinds.0 {
-            if let Some(ServiceTime::Mean(mean)) = kind.service_time {
-                kind.takes = Some(mean);
-                kind.service_time = None;
-            }
-        }
-    }
-    Ok(services)
+    pub services: Named<ServiceSpec>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -58,54 +29,45 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 /// The configuration of a service or traffic source.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename = "Part")]
-pub struct PartSpec {
+pub struct ServiceSpec {
     /// Number of instances.
-    #[serde(rename(deserialize = "replicas"), alias = "copies")]
-    pub copies: u16,
+    #[serde(alias = "copies")]
+    pub replicas: u16,
     /// Number of requests that one instance handles concurrently. A worker stays busy until the
     /// response is sent, including while it waits for dependencies.
     pub workers: u32,
     /// Number of requests that can wait for a worker. Further requests are rejected.
     pub queue: u32,
-    /// Mean service time, excluding dependencies. Service times are exponentially distributed.
-    pub takes: Span,
-    /// The distribution of the time that the service itself spends on a request, excluding calls to
-    /// dependencies. If set, it overrides the mean given in `takes`.
-    #[serde(skip_serializing_if = "is_default")]
-    pub service_time: Option<ServiceTime>,
+    /// The time that the service itself spends on a request, excluding calls to dependencies.
+    #[serde(alias = "takes")]
+    pub service_time: ServiceTime,
     /// Rate at which this service generates requests, such as `"100/s"`. Setting it makes the
     /// service an external traffic source (users, jobs or devices), which cannot be a dependency or
     /// the target of a fault.
-    #[serde(rename(deserialize = "rate"), alias = "calls")]
-    pub calls: Option<PerTime>,
+    #[serde(alias = "calls")]
+    pub rate: Option<PerTime>,
     /// The request mix: the fraction of generated requests of each named type, such as `{"report":
     /// 0.02}`. The rest have the default type.
     #[serde(skip_serializing_if = "Named::is_empty")]
-    #[serde(rename(deserialize = "mix"), alias = "asks")]
-    pub asks: Named<Rate>,
+    #[serde(alias = "asks")]
+    pub mix: Named<Rate>,
     /// Overrides of service time and call counts for named request types, such as `report`.
     #[serde(skip_serializing_if = "Named::is_empty")]
     pub kinds: Named<KindSpec>,
     /// The services that this one depends on, in call order.
-    #[serde(
-        rename(deserialize = "depends_on"),
-        alias = "needs",
-        deserialize_with = "names_or_map"
-    )]
-    pub needs: Named<NeedSpec>,
+    #[serde(alias = "needs", deserialize_with = "names_or_map")]
+    pub depends_on: Named<DependencySpec>,
     /// The settings for caching responses from dependencies, as a cache, read replica or resolver
     /// does.
-    #[serde(rename(deserialize = "cache"), alias = "keeps")]
-    pub keeps: Option<KeepsSpec>,
-    /// The health check that determines whether an instance receives requests. `None` in a file is
-    /// read as a check with no timeout and no failure threshold, which never fails.
-    #[serde(rename(deserialize = "health_check"), alias = "check")]
-    #[serde(serialize_with = "CheckSpec::write", deserialize_with = "CheckSpec::read")]
-    pub check: CheckSpec,
+    #[serde(alias = "keeps")]
+    pub cache: Option<CacheSpec>,
+    /// The health check that determines whether an instance receives requests.
+    #[serde(alias = "check")]
+    pub health_check: Option<HealthCheckSpec>,
     /// Duration of the ramp-up after an outage, during which a growing fraction of user requests is
     /// admitted. Zero admits all of them at once.
-    #[serde(rename(deserialize = "slow_start"), alias = "ramp")]
-    pub ramp: Span,
+    #[serde(alias = "ramp")]
+    pub slow_start: Span,
     /// The time out of service over which an instance goes from warm to fully cold. If set, a
     /// shorter outage has a quicker recovery: see `coldness`.
     #[serde(skip_serializing_if = "is_default")]
@@ -124,7 +86,7 @@ pub struct PartSpec {
     /// How callers select among the instances.
     #[serde(skip_serializing_if = "is_default")]
     pub balancer: Balancer,
-    /// The order in which a request calls the dependencies, if it is not the order of `needs`. A
+    /// The order in which a request calls the dependencies, if it is not the order of `depends_on`. A
     /// dependency may appear more than once.
     #[serde(skip_serializing_if = "is_default")]
     pub call_order: Vec<String>,
@@ -142,7 +104,7 @@ pub struct PartSpec {
     #[serde(skip_serializing_if = "is_default")]
     pub message_queue: Option<QueueSpec>,
     /// Autoscaling settings. If set, the number of instances follows the load, and the service's
-    /// configured instance count (`copies`) is the minimum.
+    /// configured instance count (`replicas`) is the minimum.
     #[serde(skip_serializing_if = "is_default")]
     pub autoscale: Option<AutoscaleSpec>,
     /// A lease that each instance needs in order to serve requests.
@@ -160,25 +122,24 @@ pub struct PartSpec {
     pub updates: Option<UpdatesSpec>,
 }
 
-impl Default for PartSpec {
-    fn default() -> PartSpec {
-        PartSpec {
-            copies: 1,
+impl Default for ServiceSpec {
+    fn default() -> ServiceSpec {
+        ServiceSpec {
+            replicas: 1,
             workers: 200,
             queue: 100,
-            takes: Span::ZERO,
-            calls: None,
-            asks: Named::default(),
+            service_time: ServiceTime::Mean(Span::ZERO),
+            rate: None,
+            mix: Named::default(),
             kinds: Named::default(),
-            needs: Named::default(),
-            keeps: None,
-            check: CheckSpec::default(),
-            ramp: Span::ZERO,
+            depends_on: Named::default(),
+            cache: None,
+            health_check: Some(HealthCheckSpec::default()),
+            slow_start: Span::ZERO,
             cold_after: None,
             command: None,
             guards: Vec::new(),
             repairs: None,
-            service_time: None,
             error_rate: Rate::NEVER,
             balancer: Balancer::RoundRobin,
             call_order: Vec::new(),
@@ -199,32 +160,53 @@ impl MeshSpec {
     /// Returns whether the graph has a feedback loop by which an overload can add load or remove
     /// capacity. Without one, it is a network of plain queues.
     pub(crate) fn can_sustain_overload(&self) -> bool {
-        self.parts.iter().any(|(_, service)| service.has_feedback_loop())
+        self.services.iter().any(|(_, service)| service.has_feedback_loop())
     }
 }
 
-impl PartSpec {
+impl ServiceSpec {
     /// Returns the largest number of instances that the service can have.
     pub(crate) fn max_instances(&self) -> u16 {
-        self.autoscale.as_ref().map_or(self.copies, |scale| scale.max_replicas.max(self.copies))
+        self.autoscale.as_ref().map_or(self.replicas, |scale| scale.max_replicas.max(self.replicas))
     }
 
     /// Returns the index of the dependency that is called if the one at index `dependency` fails.
     pub(super) fn fallback_of(&self, dependency: usize) -> Option<usize> {
-        let name = self.needs.value_at(dependency).fallback.as_ref()?;
-        self.needs.index_of(name)
+        let name = self.depends_on.value_at(dependency).fallback.as_ref()?;
+        self.depends_on.index_of(name)
     }
 
     /// Returns whether an overload can make this service add load or lose capacity.
     fn has_feedback_loop(&self) -> bool {
-        self.needs.iter().any(|(_, dependency)| dependency.can_add_load())
-            || self.cache().is_some()
+        self.depends_on.iter().any(|(_, dependency)| dependency.can_add_load())
+            || self.cache.is_some()
             || self.message_queue.is_some()
             || self.lease.is_some()
             || self.liveness.is_some()
             || self.max_connections.is_some()
-            || self.check.uses_worker
-            || !self.check.asks.is_empty()
+            || self.health_check.as_ref().is_some_and(HealthCheckSpec::depends_on_load)
+    }
+
+    /// Returns the check that the service's instances run. Without a health check, they still tell
+    /// their callers that they have started.
+    pub(crate) fn effective_check(&self) -> &HealthCheckSpec {
+        self.health_check.as_ref().unwrap_or(&UNCHECKED)
+    }
+
+    /// Returns the time without a health report after which an instance is taken out of rotation.
+    pub(crate) fn report_timeout(&self) -> Span {
+        const LONGER_THAN_ANY_RUN: Span = Span::secs(365 * 24 * 3_600);
+        self.health_check.as_ref().map_or(LONGER_THAN_ANY_RUN, HealthCheckSpec::report_timeout)
+    }
+
+    /// Returns whether this entry generates requests, and so models users instead of a service.
+    pub(super) fn is_traffic_source(&self) -> bool {
+        self.rate.is_some()
+    }
+
+    /// Returns whether this entry models human operators instead of a service.
+    pub(super) fn is_operator_team(&self) -> bool {
+        self.repairs.is_some()
     }
 }
 
@@ -232,49 +214,46 @@ impl PartSpec {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename = "Kind")]
 pub struct KindSpec {
-    /// Mean service time. Defaults to the service's `takes`.
-    pub takes: Option<Span>,
-    /// The distribution of the service time for this request type. If set, it overrides the mean
-    /// given in `takes`.
-    #[serde(skip_serializing_if = "is_default")]
+    /// The service time for this request type. Defaults to the service's.
+    #[serde(alias = "takes")]
     pub service_time: Option<ServiceTime>,
-    /// Number of calls to each listed dependency, overriding the dependency's `times`.
-    #[serde(rename(deserialize = "per_request"), alias = "times")]
-    pub times: Named<Times>,
+    /// Number of calls to each listed dependency, overriding the dependency's `per_request`.
+    #[serde(alias = "times")]
+    pub per_request: Named<Times>,
 }
 
 /// How a service calls one of its dependencies.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename = "Need")]
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent field of the file")]
-pub struct NeedSpec {
+pub struct DependencySpec {
     /// Timeout for one attempt, including the wait for a connection unless `pool_timeout` is set.
     pub timeout: Span,
     /// Maximum number of attempts, including the first.
-    #[serde(rename(deserialize = "attempts"), alias = "tries")]
-    pub tries: u16,
+    #[serde(alias = "tries")]
+    pub attempts: u16,
     /// Delay before the first retry. With `backoff`, each delay is random, and this is its upper
     /// bound, which doubles for each further retry.
-    #[serde(rename(deserialize = "retry_delay"), alias = "wait")]
-    pub wait: Span,
+    #[serde(alias = "wait")]
+    pub retry_delay: Span,
     /// Whether to use exponential backoff with full jitter instead of a fixed delay.
     pub backoff: bool,
     /// The retry budget: the maximum fraction of calls that may be retried, such as `0.1`.
     /// Unlimited if `None`.
-    #[serde(alias = "retry_budget")]
-    pub budget: Option<Rate>,
+    #[serde(alias = "budget")]
+    pub retry_budget: Option<Rate>,
     /// Connection pool size per calling instance. Traffic sources have no pool.
     pub pool: u32,
     /// Mean number of calls to this dependency per request: 0.05 is one call per 20 requests, and 0
     /// means that only the health check calls it.
-    #[serde(rename(deserialize = "per_request"), alias = "times")]
-    pub times: Times,
+    #[serde(alias = "times")]
+    pub per_request: Times,
     /// Whether the service returns a degraded response instead of an error if this dependency
     /// fails.
     pub optional: bool,
     /// The circuit breaker for instances that fail repeatedly. Disabled if `None`.
-    #[serde(alias = "circuit_breaker")]
-    pub breaker: Option<BreakerSpec>,
+    #[serde(alias = "breaker")]
+    pub circuit_breaker: Option<BreakerSpec>,
     /// Timeout for acquiring a connection from the pool. If set, `timeout` starts only once a
     /// connection is acquired.
     #[serde(skip_serializing_if = "is_default")]
@@ -311,18 +290,18 @@ pub struct NeedSpec {
     pub max_depth: Option<u8>,
 }
 
-impl Default for NeedSpec {
-    fn default() -> NeedSpec {
-        NeedSpec {
+impl Default for DependencySpec {
+    fn default() -> DependencySpec {
+        DependencySpec {
             timeout: Span::secs(15),
-            tries: 1,
-            wait: Span::millis(25),
+            attempts: 1,
+            retry_delay: Span::millis(25),
             backoff: true,
-            budget: None,
+            retry_budget: None,
             pool: 1_024,
-            times: Times::ONCE,
+            per_request: Times::ONCE,
             optional: false,
-            breaker: None,
+            circuit_breaker: None,
             pool_timeout: None,
             deadline: None,
             retry_on: None,
@@ -337,32 +316,32 @@ impl Default for NeedSpec {
     }
 }
 
-impl NeedSpec {
+impl DependencySpec {
     /// Builds the retry policy.
     pub fn retry(&self) -> Retry {
-        let attempts = self.tries;
+        let attempts = self.attempts;
         let spec = if self.backoff {
-            RetrySpec::Exponential { base: self.wait, attempts, jitter: Jitter::Full }
+            RetrySpec::Exponential { base: self.retry_delay, attempts, jitter: Jitter::Full }
         } else {
-            RetrySpec::Fixed { wait: self.wait, attempts }
+            RetrySpec::Fixed { wait: self.retry_delay, attempts }
         };
         let limits = RetryLimits {
             retry_on: self.retry_on.clone(),
             max_delay: self.max_retry_delay,
             deadline: self.deadline,
         };
-        Retry::with_limits(spec, self.budget, limits)
+        Retry::with_limits(spec, self.retry_budget, limits)
     }
 
     /// Builds the circuit breaker.
     pub fn breaker(&self) -> Breaker {
-        Breaker::new(self.breaker.unwrap_or_default(), self.breaker.is_some())
+        Breaker::new(self.circuit_breaker.unwrap_or_default(), self.circuit_breaker.is_some())
     }
 
     /// Returns whether slow or failed calls can put more load on the system, through extra calls or
     /// connections that stay in use.
     fn can_add_load(&self) -> bool {
-        self.tries > 1
+        self.attempts > 1
             || self.hedge.is_some()
             || self.fallback.is_some()
             || self.max_depth.is_some()
@@ -373,30 +352,30 @@ impl NeedSpec {
 /// The configuration of a service's cache.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename = "Keeps")]
-pub struct KeepsSpec {
+pub struct CacheSpec {
     /// Hit rate when the cache is full.
-    #[serde(rename(deserialize = "hit_rate"), alias = "hits")]
-    pub hits: Rate,
+    #[serde(alias = "hits")]
+    pub hit_rate: Rate,
     /// Number of entries in a full cache. After a restart, the cache is empty and must refill.
     pub keys: u32,
     /// The TTL: how long entries stay fresh after the last response from the dependencies.
-    #[serde(rename(deserialize = "ttl"), alias = "fresh")]
-    pub fresh: Span,
+    #[serde(alias = "fresh")]
+    pub ttl: Span,
     /// How stale entries are handled.
     pub stale: Stale,
     /// The cache empties after this long without a request. Zero disables this.
-    #[serde(rename(deserialize = "idle_timeout"), alias = "idle")]
-    pub idle: Span,
+    #[serde(alias = "idle")]
+    pub idle_timeout: Span,
 }
 
-impl Default for KeepsSpec {
-    fn default() -> KeepsSpec {
-        KeepsSpec {
-            hits: Rate::ppm(950_000),
+impl Default for CacheSpec {
+    fn default() -> CacheSpec {
+        CacheSpec {
+            hit_rate: Rate::ppm(950_000),
             keys: 1_000,
-            fresh: Span::secs(3_600),
+            ttl: Span::secs(3_600),
             stale: Stale::Refuse,
-            idle: Span::ZERO,
+            idle_timeout: Span::ZERO,
         }
     }
 }
@@ -513,11 +492,11 @@ pub struct CommandSpec {
     /// Time at which the command is issued.
     pub at: Span,
     /// The service to stop.
-    #[serde(alias = "target")]
-    pub stops: String,
+    #[serde(alias = "stops")]
+    pub target: String,
     /// Number of instances to stop. Zero means all.
-    #[serde(rename(deserialize = "replicas"), alias = "copies")]
-    pub copies: u16,
+    #[serde(alias = "copies")]
+    pub replicas: u16,
     /// Time after which the command is rolled back and the stopped instances resume. Zero means
     /// never. This models `commit confirmed` in Junos, which undoes a change unless an operator
     /// confirms it, by default within 10 minutes.
@@ -539,7 +518,8 @@ pub struct RepairsSpec {
     /// are modelled as the services that the operators depend on.
     pub after: Span,
     /// Additional time for a manual repair if the tools do not work.
-    pub by_hand: SpanRange,
+    #[serde(rename = "by_hand")]
+    pub manual_repair_time: SpanRange,
     /// A dependency that gives the operators out-of-band access, so that they can repair remotely
     /// even if their usual tools fail.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -555,7 +535,7 @@ impl Default for RepairsSpec {
         RepairsSpec {
             watches: None,
             after: Span::secs(600),
-            by_hand: SpanRange::millis(7_200_000, 7_200_000),
+            manual_repair_time: SpanRange::millis(7_200_000, 7_200_000),
             out_of_band: None,
             actions: Vec::new(),
         }

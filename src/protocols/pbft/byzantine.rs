@@ -8,7 +8,7 @@
 //! The simulator passes a Byzantine node's outgoing messages through this file.
 //! `signer.sign(author, value)` returns `None` unless `author` is that node or colludes with it.
 //!
-//! An `Order` is a pre-prepare with its request, and `Order::said` is the signed part. A
+//! An `Order` is a pre-prepare with its request, and `Order::pre_prepare` is the signed part. A
 //! `Statement` is the content of a pre-prepare, prepare or commit. The *null request* is a no-op.
 
 use std::sync::Arc;
@@ -32,7 +32,7 @@ impl Pbft {
         signer: &ByzantineSigner,
     ) -> Option<Message> {
         match signer.lie_kind() {
-            LieKind::Contrary => self.forge_conflicting(state, msg, signer),
+            LieKind::Opposite => self.forge_conflicting(state, msg, signer),
             LieKind::Value => self.forge_value(state, msg, signer),
             LieKind::Denial => Pbft::forge_denial(msg, signer),
         }
@@ -129,7 +129,7 @@ impl Pbft {
         signer: &ByzantineSigner,
     ) -> Option<Prepared> {
         // Claim that the request was prepared in the view just before the requested one.
-        let seq = change.stable.mark.seq + 1;
+        let seq = change.stable.checkpoint.seq + 1;
         let view = change.view.checked_sub(1)?;
         let mut other_slots = state.slots.iter().filter(|(slot_seq, _)| **slot_seq != seq);
         let request = *other_slots.find_map(|(_, slot)| slot.requests.values().next())?;
@@ -140,7 +140,8 @@ impl Pbft {
         // Sign as that view's primary if it colludes. Otherwise the signer is wrong, and correct
         // replicas reject the certificate.
         let author = if signer.controls(primary) { primary } else { signer.me() };
-        let order = Order { said: signer.sign(author, pre_prepare)?, request: Some(request) };
+        let order =
+            Order { pre_prepare: signer.sign(author, pre_prepare)?, request: Some(request) };
 
         let prepare = Statement { phase: Phase::Prepare, ..pre_prepare };
         let backups = (1..=self.nodes).map(Address::Node).filter(|node| *node != primary);
@@ -188,8 +189,8 @@ fn forge_pre_prepare(
     signer: &ByzantineSigner,
 ) -> Option<Message> {
     let statement = Statement { digest: Digest::of(Some(&request)), ..*original.statement() };
-    let signed = signer.sign(original.said.signer(), statement)?;
-    Some(Message::PrePrepare(Order { said: signed, request: Some(request) }))
+    let signed = signer.sign(original.pre_prepare.signer(), statement)?;
+    Some(Message::PrePrepare(Order { pre_prepare: signed, request: Some(request) }))
 }
 
 /// Returns a copy of a view-change message that lists the certificates `prepared` instead, or

@@ -20,7 +20,7 @@ use crate::sim::Signed;
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Proof {
     /// Sequence number and state digest of the checkpoint.
-    pub mark: CheckpointStatement,
+    pub checkpoint: CheckpointStatement,
     /// Signed checkpoint messages, sorted by signer. Empty for the genesis checkpoint.
     pub signed: Vec<Signed<CheckpointStatement>>,
 }
@@ -99,8 +99,8 @@ impl Opening {
     /// Computes the initial state of a view from a quorum's view-change messages.
     pub fn of(changes: &[Arc<Signed<ViewChange>>]) -> Opening {
         let proofs = changes.iter().map(|change| &change.value().stable);
-        let stable = proofs.max_by_key(|proof| proof.mark.seq).cloned().unwrap_or_default();
-        let first_seq = stable.mark.seq + 1;
+        let stable = proofs.max_by_key(|proof| proof.checkpoint.seq).cloned().unwrap_or_default();
+        let first_seq = stable.checkpoint.seq + 1;
 
         // The prepared pre-prepare with the highest view, for each sequence number from
         // `first_seq`.
@@ -125,12 +125,12 @@ impl Opening {
 
     /// Returns the last sequence number that the view starts with (the paper's max-s).
     pub(super) fn last_seq(&self) -> u64 {
-        self.stable.mark.seq + self.requests.len() as u64
+        self.stable.checkpoint.seq + self.requests.len() as u64
     }
 
     /// Returns the view's initial pre-prepares, for the primary to sign.
     pub fn statements(&self, view: u64) -> impl Iterator<Item = Statement> + '_ {
-        let sequence_numbers = self.stable.mark.seq + 1..;
+        let sequence_numbers = self.stable.checkpoint.seq + 1..;
         sequence_numbers.zip(&self.requests).map(move |(seq, request)| {
             let digest = Digest::of(request.as_ref());
             Statement { phase: Phase::PrePrepare, view, seq, digest }
@@ -193,17 +193,17 @@ impl Pbft {
     pub fn is_order(&self, order: &Order) -> bool {
         let statement = order.statement();
         statement.phase == Phase::PrePrepare
-            && self.signer(&order.said) == Some(self.primary(statement.view))
+            && self.signer(&order.pre_prepare) == Some(self.primary(statement.view))
             && statement.digest == Digest::of(order.request.as_ref())
             && order.request.as_ref().is_none_or(is_genuine)
     }
 
     /// Returns whether a stable checkpoint proof is valid.
     pub fn is_proof(&self, proof: &Proof) -> bool {
-        let Proof { mark, signed } = proof;
+        let Proof { checkpoint: mark, signed } = proof;
         // Every replica knows the genesis checkpoint, so it has no signatures.
         if mark.seq == 0 {
-            return *mark == self.genesis().mark && signed.is_empty();
+            return *mark == self.genesis().checkpoint && signed.is_empty();
         }
         mark.seq % self.spec.checkpoint_every == 0
             && signed.len() >= self.quorum()
@@ -215,7 +215,7 @@ impl Pbft {
     pub fn is_prepared(&self, certificate: &Prepared) -> bool {
         let Prepared { order, prepares } = certificate;
         let expected = Statement { phase: Phase::Prepare, ..*order.statement() };
-        let primary = order.said.signer();
+        let primary = order.pre_prepare.signer();
         // The primary's pre-prepare counts as its vote, so it must not also be among the prepares.
         let vote_count = prepares.len() + 1;
         self.is_order(order)
@@ -246,8 +246,8 @@ impl Pbft {
 
         // The certificates must be in ascending order, between the sender's watermarks, and from
         // views before the requested one.
-        let high_watermark = stable.mark.seq + self.window();
-        let mut previous_seq = stable.mark.seq;
+        let high_watermark = stable.checkpoint.seq + self.window();
+        let mut previous_seq = stable.checkpoint.seq;
         for certificate in prepared {
             let statement = certificate.order.statement();
             let is_in_order = previous_seq < statement.seq && statement.seq <= high_watermark;

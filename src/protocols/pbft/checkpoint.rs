@@ -27,7 +27,7 @@ impl Step<'_> {
     /// Takes a checkpoint: snapshots the current state and broadcasts its digest (§4.3).
     pub(super) fn take_checkpoint(&mut self) {
         let checkpoint = Checkpoint::of(self.state.executed, &self.state.store);
-        let mark = checkpoint.mark;
+        let mark = checkpoint.statement;
         if mark.seq < self.state.low_watermark() {
             return; // Far behind the quorum's stable checkpoint.
         }
@@ -65,9 +65,10 @@ impl Step<'_> {
     /// Records a checkpoint message. The checkpoint becomes stable once a quorum has signed the
     /// same digest (§4.3).
     fn count_checkpoint(&mut self, signer: u16, signed: Signed<CheckpointStatement>) {
-        let mark = *signed.value();
-        let signer_marks = self.state.marks.entry(signer).or_default();
-        let Err(index) = signer_marks.binary_search_by_key(&mark.seq, |stored| stored.value().seq)
+        let checkpoint = *signed.value();
+        let signer_marks = self.state.checkpoint_messages.entry(signer).or_default();
+        let Err(index) =
+            signer_marks.binary_search_by_key(&checkpoint.seq, |stored| stored.value().seq)
         else {
             return self.out.ignore(Reason::Known); // Only the first one counts.
         };
@@ -77,12 +78,12 @@ impl Step<'_> {
             signer_marks.remove(0);
         }
 
-        let all_marks = self.state.marks.values().flatten();
+        let all_marks = self.state.checkpoint_messages.values().flatten();
         let matching: Vec<_> =
-            all_marks.filter(|stored| *stored.value() == mark).copied().collect();
+            all_marks.filter(|stored| *stored.value() == checkpoint).copied().collect();
         self.out.count(Counted::Checkpoints, matching.len(), self.pbft.quorum());
         if matching.len() >= self.pbft.quorum() {
-            self.stabilise(Arc::new(Proof { mark, signed: matching }));
+            self.stabilise(Arc::new(Proof { checkpoint, signed: matching }));
             // The higher watermarks may leave room for requests that were waiting.
             self.propose();
         }
@@ -90,7 +91,7 @@ impl Step<'_> {
 
     /// Advances the watermarks to a stable checkpoint and discards everything below it (§4.3).
     pub(super) fn stabilise(&mut self, proof: Arc<Proof>) {
-        let seq = proof.mark.seq;
+        let seq = proof.checkpoint.seq;
         if seq <= self.state.low_watermark() {
             return;
         }
@@ -112,7 +113,7 @@ impl Step<'_> {
             self.state.checkpoints.insert(seq, checkpoint);
         }
 
-        for marks in self.state.marks.values_mut() {
+        for marks in self.state.checkpoint_messages.values_mut() {
             marks.retain(|mark| mark.value().seq > seq);
         }
     }
@@ -126,7 +127,7 @@ impl Step<'_> {
         // A snapshot beyond the last executed request can only come from replaying the log on disk
         // (see `recovery.rs`).
         let is_rebuilt = self.state.executed < seq;
-        if checkpoint.mark != self.state.stable.mark {
+        if checkpoint.statement != self.state.stable.checkpoint {
             self.state.checkpoints.remove(&seq);
             if !is_rebuilt {
                 self.state.diverged = true;
@@ -145,7 +146,7 @@ impl Step<'_> {
     pub(super) fn on_state(&mut self, from: Address, snapshot: &Snapshot) {
         let Snapshot { proof, store } = snapshot;
         let is_valid = self.pbft.is_proof(proof)
-            && store.as_ref().is_none_or(|store| store.digest() == proof.mark.digest);
+            && store.as_ref().is_none_or(|store| store.digest() == proof.checkpoint.digest);
         if !is_valid {
             return self.report_containment("checkpoint quorum", from);
         }
@@ -155,21 +156,21 @@ impl Step<'_> {
         let Some(store) = store else { return };
         // Install the state only if it is needed and belongs to the current stable checkpoint. The
         // peer may have sent an older one.
-        let mark = self.state.stable.mark;
-        let needs_state = self.state.executed < mark.seq || self.state.diverged;
-        if !needs_state || proof.mark != mark {
+        let statement = self.state.stable.checkpoint;
+        let needs_state = self.state.executed < statement.seq || self.state.diverged;
+        if !needs_state || proof.checkpoint != statement {
             return;
         }
-        self.install(Checkpoint { mark, store: store.clone() });
+        self.install(Checkpoint { statement, store: store.clone() });
         let sender = u64::from(from.node().unwrap_or(0));
-        self.out.note(ProtocolEvent::Other("state transfer", [mark.seq, sender]));
+        self.out.note(ProtocolEvent::Other("state transfer", [statement.seq, sender]));
         self.execute();
         self.propose();
     }
 
     /// Replaces the replica's state with the state in the stable checkpoint.
     fn install(&mut self, checkpoint: Checkpoint) {
-        let seq = checkpoint.mark.seq;
+        let seq = checkpoint.statement.seq;
         self.state.store = checkpoint.store.clone();
         self.state.executed = seq;
         self.state.diverged = false;

@@ -84,7 +84,7 @@ impl Cluster<'_> {
     /// votes.
     fn followed_seq(&self) -> Option<u64> {
         let seq = self.moment.instance()?;
-        let is_discarded = self.correct_states().any(|state| seq <= state.low());
+        let is_discarded = self.correct_states().any(|state| seq <= state.low_watermark());
         if is_discarded { None } else { Some(seq) }
     }
 

@@ -144,7 +144,7 @@ impl Step<'_> {
 
     fn update_retransmission_timer(&mut self) {
         let is_needed = self.needs_retransmission();
-        let is_armed = self.state.completing;
+        let is_armed = self.state.is_retransmission_armed;
         if is_needed && !is_armed {
             // Remember the progress so far, to tell on expiry whether the replica is stuck.
             self.state.executed_then = self.state.executed;
@@ -153,7 +153,7 @@ impl Step<'_> {
         } else if !is_needed && is_armed {
             self.out.disarm(Timer::Complete);
         }
-        self.state.completing = is_needed;
+        self.state.is_retransmission_armed = is_needed;
     }
 
     /// Returns the event that the view timer should wait for (§4.4, §4.5.2). Normally a backup

@@ -11,7 +11,7 @@ impl Pbft {
     /// Returns the description of the first invariant that `state` violates, if any.
     pub(super) fn first_broken_invariant(&self, state: &State) -> Option<&'static str> {
         let is_idle = state.active && state.waiting.is_empty();
-        let is_retransmission_armed = state.completing;
+        let is_retransmission_armed = state.is_retransmission_armed;
         let invariants = [
             (self.is_within_watermarks(state), "the log lies between the watermarks"),
             (
@@ -31,9 +31,9 @@ impl Pbft {
     }
 
     fn is_within_watermarks(&self, state: &State) -> bool {
-        let high_watermark = state.low() + self.window();
+        let high_watermark = state.low_watermark() + self.window();
         state.executed <= high_watermark
-            && state.slots.get_min().is_none_or(|(seq, _)| *seq > state.low())
+            && state.slots.get_min().is_none_or(|(seq, _)| *seq > state.low_watermark())
             && state.slots.get_max().is_none_or(|(seq, _)| *seq <= high_watermark)
     }
 }
@@ -54,5 +54,5 @@ fn can_prove_view(state: &State) -> bool {
 fn has_signed_state(state: &State) -> bool {
     let me = Address::Node(state.me);
     let is_signer = state.stable.signed.iter().any(|checkpoint| checkpoint.signer() == me);
-    !is_signer || state.executed >= state.low() || state.diverged
+    !is_signer || state.executed >= state.low_watermark() || state.diverged
 }

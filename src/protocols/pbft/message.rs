@@ -74,7 +74,7 @@ pub struct Statement {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Order {
     /// The pre-prepare, signed by the primary.
-    pub said: Signed<Statement>,
+    pub pre_prepare: Signed<Statement>,
     /// The request, or `None` for the null request.
     pub request: Option<Request>,
 }
@@ -82,7 +82,7 @@ pub struct Order {
 impl Order {
     /// Returns the signed content: the phase, view, sequence number and digest.
     pub(super) fn statement(&self) -> &Statement {
-        self.said.value()
+        self.pre_prepare.value()
     }
 }
 
@@ -166,7 +166,7 @@ impl Message {
             }
             Message::ViewChange(change) => {
                 let ViewChange { view, stable, prepared } = change.value();
-                let values = [*view, stable.mark.seq, prepared.len() as u64, 0];
+                let values = [*view, stable.checkpoint.seq, prepared.len() as u64, 0];
                 MessageSummary::new(&VIEW_CHANGE, values)
             }
             Message::NewView(new_view) => {
@@ -185,7 +185,7 @@ impl Message {
                 MessageSummary::new(&DECISION, values)
             }
             Message::State(snapshot) => {
-                let CheckpointStatement { seq, digest } = snapshot.proof.mark;
+                let CheckpointStatement { seq, digest } = snapshot.proof.checkpoint;
                 let has_store = u64::from(snapshot.store.is_some());
                 MessageSummary::new(&STATE, [seq, short_digest(digest), has_store, 0])
             }

@@ -117,11 +117,9 @@ pub use state::{Checkpoint, Delta, DurableSlot, Slot, Stable, State, Waiting, Wa
 
 use super::common::kv_store::Store;
 use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_pbft::*;
 use crate::sim::{
-    Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
-    Outbox, Protocol, Report, Span, Terminology, TimerKind, WriteId,
+    Address, ByzantineSigner, Enumerable, Event, Flip, MessageSummary, NodeStatus, Outbox,
+    Protocol, Recipients, Report, RequestRouting, Span, Terminology, TimerKind, WriteId,
 };
 
 /// Maximum number of pending requests. Further requests are dropped, and their clients retry.
@@ -164,29 +162,29 @@ pub struct PbftSpec {
 /// Catalogue entry for PBFT: its description, fault tolerance and checked properties.
 pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "pbft",
-    also: &[],
+    aliases: &[],
     title: "a replicated log that stays consistent with up to f Byzantine replicas of 3f + 1",
-    bears: "up to f of 3f + 1 replicas that crash or behave arbitrarily, even in collusion; delays \
+    tolerates: "up to f of 3f + 1 replicas that crash or behave arbitrarily, even in collusion; delays \
             and partitions affect only liveness",
-    breaks: "f + 1 Byzantine replicas can make two correct replicas commit different requests, or \
+    fails_under: "f + 1 Byzantine replicas can make two correct replicas commit different requests, or \
              make a client accept a false result; f + 1 silent replicas halt it",
-    ordinary: "The primary orders each request. Replicas prepare and commit it with quorums of \
+    introduction: "The primary orders each request. Replicas prepare and commit it with quorums of \
                votes, and then execute it.",
-    words: Terminology {
+    terminology: Terminology {
         epoch: "view",
         length: "log",
         decided: "executed",
-        settles: "executes request #",
+        decided_phrase: "executes request #",
         ..Terminology::NONE
     },
     source: "Castro and Liskov, Practical Byzantine fault tolerance, OSDI 1999",
     nodes: 1..=100,
-    lies: [
+    byzantine_behaviours: [
         "a conflicting request for the same sequence number, and votes for it; a different state",
         "requests that no client made, and certificates signed only by colluding replicas",
         "that it has prepared and stored nothing; and that it is prepared when it is not",
     ],
-    judged: &[
+    properties: &[
         "false suspicion",
         "no leader",
         "one certificate a number",
@@ -270,8 +268,8 @@ impl Pbft {
 
     /// Returns the initial checkpoint, which needs no signatures.
     pub fn genesis(&self) -> Proof {
-        let mark = CheckpointStatement { seq: 0, digest: Store::default().digest() };
-        Proof { mark, signed: Vec::new() }
+        let checkpoint = CheckpointStatement { seq: 0, digest: Store::default().digest() };
+        Proof { checkpoint, signed: Vec::new() }
     }
 
     /// Returns how many sequence numbers beyond its last stable checkpoint a replica accepts (L in
@@ -283,7 +281,7 @@ impl Pbft {
     /// Returns a replica's view timeout. It doubles with each consecutive view change after the
     /// first, and resets when a request is executed (§4.5.2).
     fn view_timeout(&self, state: &State) -> Span {
-        let doublings = state.doubled.saturating_sub(1).min(DOUBLINGS_MAX);
+        let doublings = state.failed_view_changes.saturating_sub(1).min(DOUBLINGS_MAX);
         Span(self.spec.view_timeout.0 << doublings)
     }
 
@@ -295,7 +293,7 @@ impl Pbft {
         let Some(disk) = disk else { return state };
 
         state.view = disk.view;
-        state.active = !disk.waits;
+        state.active = !disk.is_changing_view;
         state.new_view.clone_from(&disk.new_view);
         // Assume that the replica is lagging, because peers may have advanced while it was down and
         // recent messages may be lost.
@@ -304,19 +302,19 @@ impl Pbft {
             state.stable = proof.clone();
         }
 
-        let Checkpoint { mark, store } = &disk.checkpoint;
-        if *mark == CheckpointStatement::default() {
+        let Checkpoint { statement, store } = &disk.checkpoint;
+        if *statement == CheckpointStatement::default() {
             return state;
         }
-        if store.digest() != mark.digest {
+        if store.digest() != statement.digest {
             // The stored checkpoint does not match its digest. Mark the state as corrupt, so that
             // the replica fetches a good copy from its peers.
             state.diverged = true;
             return state;
         }
-        state.executed = mark.seq;
+        state.executed = statement.seq;
         state.store = store.clone();
-        state.checkpoints = imbl::OrdMap::unit(mark.seq, disk.checkpoint.clone());
+        state.checkpoints = imbl::OrdMap::unit(statement.seq, disk.checkpoint.clone());
         state
     }
 }
@@ -389,8 +387,8 @@ impl Protocol for Pbft {
         }
     }
 
-    fn calls(&self) -> Calls {
-        Calls { asks: Asks::OneThenAll, matching: self.weak() as u16 }
+    fn request_routing(&self) -> RequestRouting {
+        RequestRouting { recipients: Recipients::OneThenAll, matching: self.weak() as u16 }
     }
 
     fn forge(

@@ -143,7 +143,7 @@ impl Step<'_> {
 
         let digest = Digest::of(Some(&request));
         let statement = Statement { phase: Phase::PrePrepare, view: self.state.view, seq, digest };
-        let order = Order { said: self.out.sign(statement), request: Some(request) };
+        let order = Order { pre_prepare: self.out.sign(statement), request: Some(request) };
         self.save_vote(Delta::Accepted(order));
         self.store_pre_prepare(self.state.me, &order);
         self.broadcast(&Message::PrePrepare(order));
@@ -154,7 +154,7 @@ impl Step<'_> {
     pub(super) fn store_pre_prepare(&mut self, primary: u16, order: &Order) -> bool {
         let statement = order.statement();
         let slot = self.slot(statement.seq);
-        let is_new = slot.put(primary, order.said);
+        let is_new = slot.put(primary, order.pre_prepare);
         if is_new && let Some(request) = order.request {
             slot.requests.insert(statement.digest, request);
             slot.drop_unreferenced_requests();
@@ -370,7 +370,7 @@ impl Step<'_> {
 
             // Executing a request shows that the view works and that this replica has caught up, so
             // reset the view timeout and forget which peers were ahead.
-            self.state.doubled = 0;
+            self.state.failed_view_changes = 0;
             self.state.ahead.clear();
             if self.state.executed.is_multiple_of(self.pbft.spec.checkpoint_every) {
                 self.take_checkpoint();
@@ -392,7 +392,7 @@ impl Step<'_> {
 /// Converts a request to a command for the store, which applies it at most once.
 pub(super) fn command(request: &Request) -> Command {
     let (call, op) = *request.value();
-    Command { call, op, once: true }
+    Command { call, op, is_idempotent: true }
 }
 
 /// Converts a request to the log entry that the property checkers (oracles) read.

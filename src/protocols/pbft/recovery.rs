@@ -50,7 +50,7 @@ impl Step<'_> {
         // primary's pre-prepare, but `log_executed_requests` stores this replica's commit there.
         if let Some(order) = &stored.order {
             if order.statement().phase == Phase::Commit {
-                self.restore_logged_commit(seq, order.said);
+                self.restore_logged_commit(seq, order.pre_prepare);
             } else {
                 self.restore_vote(Phase::Prepare, order);
             }
@@ -135,7 +135,7 @@ impl Step<'_> {
             let Decision { view, seq, request, .. } = *decision;
             let commit = Statement { phase: Phase::Commit, view, seq, digest: decision.digest() };
             let signed = self.out.sign(commit);
-            self.save(Delta::Accepted(Order { said: signed, request }));
+            self.save(Delta::Accepted(Order { pre_prepare: signed, request }));
         }
     }
 

@@ -48,7 +48,7 @@ impl Step<'_> {
         }
         let current_votes =
             slot.signed_votes.iter().filter(|(_, statement)| statement.value().view >= view);
-        let mut signers: SmallVec<[u16; 16]> =
+        let mut signers: SmallVec<u16, 16> =
             current_votes.map(|((_, signer), _)| *signer).collect();
         signers.sort_unstable();
         signers.dedup();
@@ -74,7 +74,7 @@ impl Step<'_> {
     /// Handles the retransmission timer. If nothing was executed during the interval, or there is a
     /// backlog, broadcasts this replica's status and resends its messages.
     pub(super) fn on_retransmission_timeout(&mut self) {
-        self.state.completing = false; // The timer is no longer armed.
+        self.state.is_retransmission_armed = false; // The timer is no longer armed.
         let executed_when_armed = self.state.executed_then;
         let is_stuck = self.state.executed == executed_when_armed;
         let has_backlog = self.has_backlog();
@@ -121,7 +121,7 @@ impl Step<'_> {
                 }
             }
         }
-        if let Some(checkpoints) = self.state.marks.get(&self.state.me) {
+        if let Some(checkpoints) = self.state.checkpoint_messages.get(&self.state.me) {
             messages.extend(checkpoints.iter().copied().map(Message::Checkpoint));
         }
 
@@ -142,7 +142,7 @@ impl Step<'_> {
         // Do not resend the pre-prepare of a null request (a no-op). Peers get those from the
         // new-view message.
         let request = slot.request(signed.value().digest).flatten()?;
-        Some(Message::PrePrepare(Order { said: signed, request: Some(request) }))
+        Some(Message::PrePrepare(Order { pre_prepare: signed, request: Some(request) }))
     }
 
     /// Resends to the primary the client requests that have had no sequence number for a full
@@ -182,7 +182,7 @@ impl Step<'_> {
     fn send_missing_checkpoint(&mut self, peer: u16, status: Status) {
         let seq = self.state.low_watermark();
         let Some(checkpoint) = self.state.checkpoints.get(&seq) else { return };
-        if checkpoint.mark != self.state.stable.mark {
+        if checkpoint.statement != self.state.stable.checkpoint {
             return;
         }
         let lacks_proof = status.stable < seq;

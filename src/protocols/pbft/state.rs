@@ -25,7 +25,7 @@ use crate::sim::{Address, Signed, WriteId};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Checkpoint {
     /// Sequence number and digest of the snapshot.
-    pub mark: CheckpointStatement,
+    pub statement: CheckpointStatement,
     /// The key-value store as of the checkpoint.
     pub store: Store,
 }
@@ -33,8 +33,8 @@ pub struct Checkpoint {
 impl Checkpoint {
     /// Takes a snapshot of `store`, which reflects the requests up to `seq`.
     pub(super) fn of(seq: u64, store: &Store) -> Checkpoint {
-        let mark = CheckpointStatement { seq, digest: store.digest() };
-        Checkpoint { mark, store: store.clone() }
+        let statement = CheckpointStatement { seq, digest: store.digest() };
+        Checkpoint { statement, store: store.clone() }
     }
 }
 
@@ -80,7 +80,7 @@ pub struct Stable {
     /// Current view.
     pub view: u64,
     /// Whether a view change is in progress, meaning that `view` has not started yet.
-    pub waits: bool,
+    pub is_changing_view: bool,
     /// The most recent new-view message.
     pub new_view: Option<Arc<Signed<NewView>>>,
     /// Proof of the last stable checkpoint.
@@ -89,13 +89,13 @@ pub struct Stable {
     /// `proof` if the replica is lagging.
     pub checkpoint: Checkpoint,
     /// Persistent state for each sequence number after `checkpoint`.
-    pub kept: OrdMap<u64, DurableSlot>,
+    pub slots: OrdMap<u64, DurableSlot>,
 }
 
 impl Stable {
     /// Returns the log on disk: the persistent state of each sequence number after the snapshot.
     pub(super) const fn log(&self) -> &OrdMap<u64, DurableSlot> {
-        &self.kept
+        &self.slots
     }
 }
 
@@ -122,25 +122,25 @@ impl Delta {
         match self {
             Delta::Leave(view) => {
                 stable.view = *view;
-                stable.waits = true;
+                stable.is_changing_view = true;
             }
             Delta::Enter(new_view) => {
                 stable.view = new_view.value().view;
-                stable.waits = false;
+                stable.is_changing_view = false;
                 stable.new_view = Some(new_view.clone());
             }
             Delta::Accepted(order) => {
-                let slot = stable.kept.entry(order.statement().seq).or_default();
+                let slot = stable.slots.entry(order.statement().seq).or_default();
                 slot.accept(*order);
             }
             Delta::Prepared(certificate) => {
-                let slot = stable.kept.entry(certificate.order.statement().seq).or_default();
+                let slot = stable.slots.entry(certificate.order.statement().seq).or_default();
                 slot.prepared = Some(certificate.clone());
             }
             Delta::Proof(proof) => stable.proof = Some(proof.clone()),
             Delta::Checkpoint(checkpoint) => {
-                let (_, later_slots) = stable.kept.split(&checkpoint.mark.seq);
-                stable.kept = later_slots;
+                let (_, later_slots) = stable.slots.split(&checkpoint.statement.seq);
+                stable.slots = later_slots;
                 stable.checkpoint = checkpoint.clone();
             }
         }
@@ -281,7 +281,7 @@ pub struct State {
     /// rebuilt from the log after a restart.
     pub checkpoints: OrdMap<u64, Checkpoint>,
     /// Checkpoint messages from each replica, oldest first.
-    pub marks: BTreeMap<u16, Vec<Signed<CheckpointStatement>>>,
+    pub checkpoint_messages: BTreeMap<u16, Vec<Signed<CheckpointStatement>>>,
     /// Whether this replica's state is known to be corrupt, because its checkpoint digest differs
     /// from the one that a quorum signed.
     pub diverged: bool,
@@ -292,14 +292,14 @@ pub struct State {
     /// Number of requests added to `waiting` so far.
     pub arrivals: u64,
     /// The last sequence number that this replica assigned as primary.
-    pub given: u64,
+    pub last_assigned: u64,
 
     // View change state.
     /// The latest view-change message from each replica, including this one.
     pub changes: BTreeMap<u16, Arc<Signed<ViewChange>>>,
     /// Number of view changes since a request was last executed. Each one after the first doubles
     /// the view timeout.
-    pub doubled: u32,
+    pub failed_view_changes: u32,
     /// The event that the view timer is waiting for.
     pub watch: Watch,
     /// Primaries that this replica suspects because its view timer expired. Cleared when a new view
@@ -308,7 +308,7 @@ pub struct State {
 
     // Retransmission and catch-up state.
     /// Whether the retransmission timer is armed.
-    pub completing: bool,
+    pub is_retransmission_armed: bool,
     /// The highest sequence number executed when the retransmission timer was last armed. Used to
     /// detect a lack of progress.
     pub executed_then: u64,
@@ -322,7 +322,7 @@ pub struct State {
 impl State {
     /// Creates the state of a replica on first boot, starting from the `genesis` checkpoint.
     pub fn new(me: u16, genesis: &Proof) -> State {
-        let checkpoint = Checkpoint { mark: genesis.mark, store: Store::default() };
+        let checkpoint = Checkpoint { statement: genesis.checkpoint, store: Store::default() };
         State {
             me,
             own_vote: OwnVote::default(),
@@ -334,16 +334,16 @@ impl State {
             executed: 0,
             store: Store::default(),
             checkpoints: OrdMap::unit(0, checkpoint),
-            marks: BTreeMap::new(),
+            checkpoint_messages: BTreeMap::new(),
             diverged: false,
             waiting: BTreeMap::new(),
             arrivals: 0,
-            given: 0,
+            last_assigned: 0,
             changes: BTreeMap::new(),
-            doubled: 0,
+            failed_view_changes: 0,
             watch: Watch::Nothing,
             suspected: BTreeSet::new(),
-            completing: false,
+            is_retransmission_armed: false,
             executed_then: 0,
             behind: false,
             ahead: BTreeSet::new(),
@@ -351,14 +351,8 @@ impl State {
     }
 
     /// Returns the low watermark, which is the sequence number of the last stable checkpoint.
-    pub fn low(&self) -> u64 {
-        self.stable.mark.seq
-    }
-
-    /// Returns the sequence number of the last stable checkpoint. The replica accepts messages only
-    /// for higher numbers.
-    pub(super) fn low_watermark(&self) -> u64 {
-        self.low()
+    pub fn low_watermark(&self) -> u64 {
+        self.stable.checkpoint.seq
     }
 
     /// Returns whether the replica has left its view, and the next one has not started yet.
@@ -368,16 +362,16 @@ impl State {
 
     /// Returns the last sequence number that this replica assigned as primary.
     pub(super) const fn last_assigned(&self) -> u64 {
-        self.given
+        self.last_assigned
     }
 
     pub(super) const fn set_last_assigned(&mut self, seq: u64) {
-        self.given = seq;
+        self.last_assigned = seq;
     }
 
     /// Raises the last assigned sequence number to `seq`, so that it is not assigned again.
     pub(super) fn mark_assigned(&mut self, seq: u64) {
-        self.given = self.given.max(seq);
+        self.last_assigned = self.last_assigned.max(seq);
     }
 
     /// Iterates over the stored view-change messages that request `view`, sorted by signer.

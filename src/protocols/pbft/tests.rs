@@ -48,7 +48,7 @@ fn statement(phase: Phase, view: u64, seq: u64, serial: u32) -> Statement {
 fn order(view: u64, seq: u64, serial: u32) -> Order {
     let primary = (view % 4) as u16 + 1;
     let signed = sign(primary, statement(Phase::PrePrepare, view, seq, serial));
-    Order { said: signed, request: Some(request(serial)) }
+    Order { pre_prepare: signed, request: Some(request(serial)) }
 }
 
 fn vote(by: u16, phase: Phase, view: u64, seq: u64, serial: u32) -> Message {
@@ -178,12 +178,12 @@ fn backup_accepts_only_the_first_pre_prepare_per_slot_and_view() {
 fn pre_prepares_without_primary_and_client_signatures_are_rejected() {
     let mut node = Node::start(2);
     let mut order = order(0, 1, 7);
-    order.said = sign(3, *order.said.value());
+    order.pre_prepare = sign(3, *order.pre_prepare.value());
     node.deliver(3, Message::PrePrepare(order));
     assert_eq!((node.votes_sent(Phase::Prepare).len(), node.contained()), (0, vec!["signature"]));
     let fabricate = sign(1, *request(7).value());
     let signed = sign(1, statement(Phase::PrePrepare, 0, 1, 7));
-    node.deliver(1, Message::PrePrepare(Order { said: signed, request: Some(fabricate) }));
+    node.deliver(1, Message::PrePrepare(Order { pre_prepare: signed, request: Some(fabricate) }));
     assert_eq!(
         (node.votes_sent(Phase::Prepare).len(), node.contained()),
         (0, vec!["client signature"])
@@ -191,7 +191,7 @@ fn pre_prepares_without_primary_and_client_signatures_are_rejected() {
     node.deliver(3, Message::Request(fabricate));
     assert_eq!(node.contained(), ["client signature"]);
     let null = Statement { digest: Digest::NULL, ..statement(Phase::PrePrepare, 0, 1, 7) };
-    node.deliver(1, Message::PrePrepare(Order { said: sign(1, null), request: None }));
+    node.deliver(1, Message::PrePrepare(Order { pre_prepare: sign(1, null), request: None }));
     assert_eq!((node.votes_sent(Phase::Prepare).len(), node.contained()), (0, vec!["signature"]));
 }
 
@@ -227,7 +227,11 @@ fn sequence_numbers_outside_the_watermarks_are_ignored() {
     (1..=4).for_each(|seq| node.decide(seq, seq as u32));
     let mark = CheckpointStatement { seq: 4, digest: node.state.store.digest() };
     (3..=4).for_each(|by| node.deliver(by, Message::Checkpoint(sign(by, mark))));
-    assert_eq!((node.state.low(), node.state.slots.len()), (4, 0), "stable, and forgotten");
+    assert_eq!(
+        (node.state.low_watermark(), node.state.slots.len()),
+        (4, 0),
+        "stable, and forgotten"
+    );
     node.deliver(1, Message::PrePrepare(order(0, 9, 9)));
     assert_eq!(node.votes_sent(Phase::Prepare).len(), 1);
 }
@@ -245,13 +249,13 @@ fn diverged_state_is_replaced_by_a_verified_snapshot() {
     node.decide(4, 4);
     assert!(Pbft::flip(Flip::State(&mut node.state), 3));
     (5..=8).for_each(|seq| node.decide(seq, 4));
-    let mark = CheckpointStatement { seq: 8, digest: right.digest() };
+    let checkpoint = CheckpointStatement { seq: 8, digest: right.digest() };
     for by in [1, 3, 4] {
-        node.deliver(by, Message::Checkpoint(sign(by, mark)));
+        node.deliver(by, Message::Checkpoint(sign(by, checkpoint)));
     }
     assert!(node.state.diverged && node.state.checkpoints.is_empty());
-    let signed = [1, 3, 4].map(|by| sign(by, mark)).to_vec();
-    let proof = Arc::new(Proof { mark, signed });
+    let signed = [1, 3, 4].map(|by| sign(by, checkpoint)).to_vec();
+    let proof = Arc::new(Proof { checkpoint, signed });
     let state = |store| Message::State(Arc::new(Snapshot { proof: proof.clone(), store }));
     let mut wrong = right.clone();
     assert!(wrong.flip(1));
@@ -278,7 +282,7 @@ fn memory_use_is_bounded_under_message_floods() {
     let s = &node.state;
     assert!(s.slots.len() as u64 <= node.pbft.window());
     assert!(s.slots.values().all(|slot| slot.signed_votes.len() <= 12 && slot.requests.len() <= 4));
-    assert!(s.marks.values().all(|marks| marks.len() <= MARKS_MAX));
+    assert!(s.checkpoint_messages.values().all(|marks| marks.len() <= MARKS_MAX));
     assert!(s.waiting.len() <= WAITING_MAX && s.changes.len() <= 4);
     assert_eq!((s.view, s.active), (0, true), "one replica starts no view change");
 }
@@ -291,7 +295,7 @@ fn new_view_uses_the_newest_certificates_and_fills_gaps_with_null() {
     let changes = vec![change(1, 2, vec![first, old]), change(2, 2, vec![new])];
     let opening = Opening::of(&changes);
     assert_eq!(opening.requests, [Some(request(9)), None, Some(request(8))]);
-    assert_eq!(opening.stable.mark.seq, 0);
+    assert_eq!(opening.stable.checkpoint.seq, 0);
 }
 
 #[test]
@@ -315,8 +319,10 @@ fn certificates_without_a_quorum_of_signatures_are_rejected() {
     assert!(proved(vec![good(0, 1), good(0, 8)]) && proved(vec![]));
     assert!(!proved(vec![good(0, 8), good(0, 1)]) && !proved(vec![good(0, 1), good(0, 1)]));
     assert!(!proved(vec![good(0, 9)]) && !proved(vec![good(4, 1)]));
-    let proof =
-        Arc::new(Proof { mark: CheckpointStatement { seq: 4, digest: 9 }, signed: Vec::new() });
+    let proof = Arc::new(Proof {
+        checkpoint: CheckpointStatement { seq: 4, digest: 9 },
+        signed: Vec::new(),
+    });
     let unproved = ViewChange { view: 1, stable: proof, prepared: Vec::new() };
     assert!(!pbft.is_view_change(&sign(2, unproved)));
 }
@@ -365,7 +371,7 @@ fn forgeries_that_need_another_signature_are_rejected() {
         new_view(4, vec![change(1, 4, held.clone()), change(2, 4, held), change(3, 4, vec![])]),
     ];
     let mut forgeries = 0;
-    for lie_kind in [LieKind::Contrary, LieKind::Value, LieKind::Denial] {
+    for lie_kind in [LieKind::Opposite, LieKind::Value, LieKind::Denial] {
         let byzantine = ByzantineSigner::new(Address::Node(1), lie_kind, vec![]);
         for msg in &honest {
             let Some(lie) = pbft.forge(&node.state, msg, Address::Node(2), &byzantine) else {
@@ -377,7 +383,7 @@ fn forgeries_that_need_another_signature_are_rejected() {
             victim.deliver(1, lie.clone());
             let believed = victim.state.active && victim.contained().is_empty();
             let harmless = match &lie {
-                Message::PrePrepare(_) => lie_kind == LieKind::Contrary, // a client's own request
+                Message::PrePrepare(_) => lie_kind == LieKind::Opposite, // a client's own request
                 Message::ViewChange(_) => lie_kind == LieKind::Denial,   // others will not deny it
                 Message::Vote(_) | Message::Checkpoint(_) => true,       // one of a quorum
                 _ => false,
@@ -413,7 +419,7 @@ fn the_view_timer_doubles_until_something_is_executed() {
     for by in [1, 2, 3] {
         node.deliver(by, vote(by, Phase::Commit, 6, 1, 7));
     }
-    assert_eq!((node.state.executed, node.state.doubled), (1, 0));
+    assert_eq!((node.state.executed, node.state.failed_view_changes), (1, 0));
 }
 
 #[test]

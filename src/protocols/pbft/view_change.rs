@@ -41,7 +41,7 @@ impl Step<'_> {
     fn start_view_change(&mut self, view: u64) {
         self.state.view = view;
         self.state.active = false;
-        self.state.doubled = self.state.doubled.saturating_add(1);
+        self.state.failed_view_changes = self.state.failed_view_changes.saturating_add(1);
         self.save(Delta::Leave(view));
         self.report_role();
         let change = self.sign_view_change();

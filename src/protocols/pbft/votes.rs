@@ -49,7 +49,7 @@ impl Slot {
         let digest = self.order(primary, view)?;
         let request = self.request(digest)?;
         let signed = *self.signed_by(primary, Phase::PrePrepare)?;
-        Some(Order { said: signed, request })
+        Some(Order { pre_prepare: signed, request })
     }
 
     /// Returns a commit certificate if a quorum sent commits for the same request in the same view.

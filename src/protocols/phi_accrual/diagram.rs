@@ -34,7 +34,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let observation = choose_observation(moment, &states)?;
     let Observation { spec, observer, subject, peer, silence } = observation;
     // The silence at which phi reaches the threshold.
-    let timeout = spec.judge().patience(&peer.window);
+    let timeout = spec.judge().effective_timeout(&peer.window);
 
     let caption = format!(
         "Phi is {} after {} of silence; it expects {}. {}",

@@ -17,7 +17,7 @@ const DELAY_MIN: Span = Span(1);
 impl PhiAccrual {
     /// Returns how long a peer can be silent before its φ reaches the threshold.
     fn silence_limit(&self, peer: &Peer) -> Span {
-        self.spec.judge().patience(&peer.window)
+        self.spec.judge().effective_timeout(&peer.window)
     }
 
     /// Arms the timers of a node that has just booted. Returns its detector state for each node,
@@ -29,7 +29,7 @@ impl PhiAccrual {
     ) -> Vec<Option<Peer>> {
         let is_monitor = self.spec.watches(Address::Node(me));
         if is_monitor {
-            out.arm(Timer::Look, self.spec.look..=self.spec.look);
+            out.arm(Timer::Poll, self.spec.poll_interval..=self.spec.poll_interval);
         }
 
         let initial = Peer {
@@ -60,13 +60,13 @@ impl PhiAccrual {
                 out.send(Address::Node(node), state.last_sent);
             }
         }
-        out.arm(Timer::Beat, self.spec.heartbeat.0.clone());
+        out.arm(Timer::Heartbeat, self.spec.heartbeat.0.clone());
     }
 
     /// Recomputes the suspicion level φ of every peer, and schedules the next poll. Polling lets
     /// the detector react to a clock jump before a peer's silence timer fires.
     pub(super) fn poll_peers(&self, state: &mut State, out: &mut Outbox<PhiAccrual>) {
-        out.arm(Timer::Look, self.spec.look..=self.spec.look);
+        out.arm(Timer::Poll, self.spec.poll_interval..=self.spec.poll_interval);
         for node in 1..=self.nodes {
             self.evaluate_peer(state, node, out);
         }
@@ -118,7 +118,7 @@ impl PhiAccrual {
         // After this node has itself been paused, every peer seems silent. Cassandra's detector
         // therefore starts no new suspicion during a grace period. Existing suspicions remain.
         if self.spec.detector == Detector::Cassandra {
-            state.local_pause.note_evaluation(out.monotonic(), self.spec.look);
+            state.local_pause.note_evaluation(out.monotonic(), self.spec.poll_interval);
         }
         let was_suspected = peer.suspected;
         let may_suspect =

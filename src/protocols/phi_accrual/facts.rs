@@ -47,6 +47,6 @@ fn message(_: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts {
 /// Lists the field that identifies the sender's boot (`life`), so that the UI can name it if a
 /// fault has altered it.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
-    let boot = Name::Field("boot id", message.downcast_ref::<Heartbeat>()?.life);
+    let boot = Name::Field("boot id", message.downcast_ref::<Heartbeat>()?.incarnation);
     Some(Contents::details([Item::Named(boot)]))
 }

@@ -87,7 +87,7 @@ pub use kv_service::KEYS_MAX;
 pub use kv_service::{Delta, Stable};
 use local_pause::{LOCAL_PAUSE_MAX, LocalPause};
 use serde::{Deserialize, Serialize};
-pub use suspicion_level::{Detector, Judge, Level};
+pub use suspicion_level::{Detector, DetectorSettings, Level};
 
 use super::{Entry, InvalidSetting, ProtocolSpec, TIMER_MAX, check_range};
 use crate::protocols::message_facts::Label;
@@ -132,7 +132,8 @@ pub struct PhiSpec {
     /// The nodes that monitor their peers. If empty, all nodes do.
     pub monitors: Vec<Address>,
     /// Polling interval: how often a node evaluates φ for its peers.
-    pub look: Span,
+    #[serde(rename = "look")]
+    pub poll_interval: Span,
     /// Whether to measure time with the monotonic clock instead of the wall clock.
     pub monotonic_clock: bool,
 }
@@ -148,7 +149,7 @@ impl Default for PhiSpec {
             min_deviation: Span::millis(100),
             acceptable_pause: Span::secs(3),
             monitors: Vec::new(),
-            look: Span::millis(100),
+            poll_interval: Span::millis(100),
             monotonic_clock: true,
         }
     }
@@ -157,26 +158,26 @@ impl Default for PhiSpec {
 /// The phi accrual detector's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "phi-accrual",
-    also: &["phi"],
+    aliases: &["phi"],
     title: "an adaptive failure detector that outputs a level of suspicion",
-    bears: "crashes, jitter, occasional loss, clock offset and drift",
-    breaks: "a pause or a burst of loss longer than its history predicts; a clock that jumps \
+    tolerates: "crashes, jitter, occasional loss, clock offset and drift",
+    fails_under: "a pause or a burst of loss longer than its history predicts; a clock that jumps \
              during a measurement; a node that sends heartbeats but does no work",
-    ordinary: "Nodes send heartbeats. An observer converts the time since the last one into a \
+    introduction: "Nodes send heartbeats. An observer converts the time since the last one into a \
                suspicion level, phi, and suspects the node above a threshold.",
-    words: Terminology {
+    terminology: Terminology {
         card: "peer",
         roles: &[(Role::Member, "observer"), (Role::Participant, "monitored")],
         ..Terminology::NONE
     },
     source: "Hayashibara, Défago, Yared and Katayama, SRDS 2004; Akka; Cassandra",
     nodes: 2..=200,
-    lies: [
+    byzantine_behaviours: [
         "nothing: a heartbeat cannot be inverted",
         "a far higher sequence number, so that genuine heartbeats look stale",
         "a different incarnation, so that observers discard its history",
     ],
-    judged: &[
+    properties: &[
         "false suspicion",
         "strong completeness",
         "eventual accuracy",
@@ -197,7 +198,7 @@ impl PhiSpec {
     /// Fails if a setting is out of range, or `monitors` has a duplicate or unknown node.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         super::check_timer_range("heartbeat", &self.heartbeat)?;
-        super::check_timer("look", self.look)?;
+        super::check_timer("look", self.poll_interval)?;
         if let Detector::Fixed(timeout) = self.detector {
             super::check_timer("detector", timeout)?;
         }
@@ -226,8 +227,8 @@ impl PhiSpec {
     }
 
     /// Returns the parameters that determine when a peer is suspected.
-    pub const fn judge(&self) -> Judge {
-        Judge {
+    pub const fn judge(&self) -> DetectorSettings {
+        DetectorSettings {
             detector: self.detector,
             threshold: self.threshold,
             deviation_min: self.min_deviation,
@@ -259,9 +260,12 @@ impl PhiSpec {
     /// local pause.
     pub(crate) fn initial_wait(&self) -> Span {
         if self.detector == Detector::Cassandra {
-            return self.judge().patience(&self.first_cassandra_window()).max(LOCAL_PAUSE_MAX);
+            return self
+                .judge()
+                .effective_timeout(&self.first_cassandra_window())
+                .max(LOCAL_PAUSE_MAX);
         }
-        self.judge().patience(&Window::expecting(*self.heartbeat.0.end()))
+        self.judge().effective_timeout(&Window::expecting(*self.heartbeat.0.end()))
     }
 }
 
@@ -279,16 +283,16 @@ pub struct Heartbeat {
     pub number: u64,
     /// Identifies the sender's current boot, so that receivers can detect a restart. It is the
     /// reading of the sender's monotonic clock at boot, so it grows with each restart.
-    pub life: u64,
+    pub incarnation: u64,
 }
 
 /// A node's timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Timer {
     /// Send the next heartbeat.
-    Beat,
+    Heartbeat,
     /// Evaluate φ for all peers.
-    Look,
+    Poll,
     /// The given peer has been silent long enough to be suspected.
     Silence(u16),
 }
@@ -381,12 +385,12 @@ impl Protocol for PhiAccrual {
         out.note(ProtocolEvent::Role { role: self.spec.role_of(me), epoch: 0 });
         // Send the first heartbeat at a random point in the first interval, so that nodes do not
         // all send at the same time.
-        out.arm(Timer::Beat, Span(1)..=*self.spec.heartbeat.0.end());
+        out.arm(Timer::Heartbeat, Span(1)..=*self.spec.heartbeat.0.end());
 
         let peers = self.start_monitoring(my_number, out);
         State {
             me: my_number,
-            last_sent: Heartbeat { number: 0, life: out.monotonic().0 },
+            last_sent: Heartbeat { number: 0, incarnation: out.monotonic().0 },
             peers,
             local_pause: LocalPause::new(out.monotonic()),
             store: disk.cloned().unwrap_or_default(),
@@ -398,8 +402,8 @@ impl Protocol for PhiAccrual {
             Event::Deliver { from: Address::Node(from), msg } if from > 0 => {
                 self.on_heartbeat(state, from, msg, out);
             }
-            Event::Timeout(Timer::Beat) => self.send_heartbeat(state, out),
-            Event::Timeout(Timer::Look) => self.poll_peers(state, out),
+            Event::Timeout(Timer::Heartbeat) => self.send_heartbeat(state, out),
+            Event::Timeout(Timer::Poll) => self.poll_peers(state, out),
             Event::Timeout(Timer::Silence(node)) => self.on_silence_timeout(state, node, out),
             Event::Request { call, op } => {
                 let outcome = PhiAccrual::serve(state, op, out);
@@ -448,13 +452,13 @@ impl Protocol for PhiAccrual {
     }
 
     fn describe(msg: &Heartbeat) -> MessageSummary {
-        MessageSummary::new(&HEARTBEAT, [msg.number, msg.life, 0, 0])
+        MessageSummary::new(&HEARTBEAT, [msg.number, msg.incarnation, 0, 0])
     }
 
     fn timer(timer: &Timer) -> TimerKind {
         match timer {
-            Timer::Beat => TimerKind { name: "heartbeat", awaits: false },
-            Timer::Look => TimerKind { name: "look", awaits: false },
+            Timer::Heartbeat => TimerKind { name: "heartbeat", awaits: false },
+            Timer::Poll => TimerKind { name: "look", awaits: false },
             Timer::Silence(_) => TimerKind { name: "silence", awaits: true },
         }
     }
@@ -463,7 +467,7 @@ impl Protocol for PhiAccrual {
         vec![("monotonic_clock", &mut self.spec.monotonic_clock)]
     }
 
-    /// Forges a heartbeat. `LieKind::Denial` changes the boot ID (`life`), so that the receiver
+    /// Forges a heartbeat. `LieKind::Denial` changes the boot ID (`incarnation`), so that the receiver
     /// assumes a restart. `LieKind::Value` raises the sequence number, so that later genuine
     /// heartbeats are discarded as stale.
     fn forge(
@@ -474,11 +478,11 @@ impl Protocol for PhiAccrual {
         signer: &ByzantineSigner,
     ) -> Option<Heartbeat> {
         match signer.lie_kind() {
-            LieKind::Denial => Some(Heartbeat { life: !msg.life, ..*msg }),
+            LieKind::Denial => Some(Heartbeat { incarnation: !msg.incarnation, ..*msg }),
             LieKind::Value => {
                 Some(Heartbeat { number: msg.number.saturating_add(FORGED_NUMBER_OFFSET), ..*msg })
             }
-            LieKind::Contrary => None,
+            LieKind::Opposite => None,
         }
     }
 

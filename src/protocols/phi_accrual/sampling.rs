@@ -29,8 +29,8 @@ pub(super) enum Arrival {
 impl Arrival {
     pub fn of(beat: Heartbeat, last: Option<Heartbeat>) -> Arrival {
         let Some(last) = last else { return Arrival::First };
-        let boot_id = beat.life;
-        let last_boot_id = last.life;
+        let boot_id = beat.incarnation;
+        let last_boot_id = last.incarnation;
         if boot_id == last_boot_id {
             return if beat.number > last.number { Arrival::Next } else { Arrival::Stale };
         }

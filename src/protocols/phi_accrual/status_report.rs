@@ -11,7 +11,7 @@ impl PhiAccrual {
     pub(super) fn node_report(&self, state: &State) -> Report {
         let spec = &self.spec;
         let mut rows = vec![
-            ("detector", spec.detector.word().to_owned()),
+            ("detector", spec.detector.name().to_owned()),
             ("threshold", format!("φ = {}", spec.threshold)),
             ("clock", if spec.monotonic_clock { "monotonic" } else { "wall clock" }.to_owned()),
         ];
@@ -36,7 +36,7 @@ impl PhiAccrual {
         let level = peer.level;
         let mean = rounded_millis(peer.window.mean_us());
         let deviation = rounded_millis(peer.window.deviation_us());
-        let timeout = self.spec.judge().patience(&peer.window).0 / 1_000;
+        let timeout = self.spec.judge().effective_timeout(&peer.window).0 / 1_000;
         format!("{node} φ {level}, every {mean}ms ±{deviation}ms, timeout {timeout}ms")
     }
 }

@@ -5,7 +5,7 @@
 //!
 //! φ is −log₁₀ of the probability that a live peer stays silent for as long as this one has. A
 //! `Judge` computes it from the silence and a `Window` of recent heartbeat intervals: `exact` as a
-//! float, `level` in thousandths, and `suspects` as a comparison with the threshold. `patience` is
+//! float, `level` in thousandths, and `suspects` as a comparison with the threshold. `effective_timeout` is
 //! the inverse: the silence at which φ reaches the threshold.
 
 use std::fmt;
@@ -92,7 +92,7 @@ pub enum Detector {
 
 impl Detector {
     /// Returns the display name of the formula.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Detector::Normal => "normal",
             Detector::Akka => "Akka's logistic",
@@ -104,7 +104,7 @@ impl Detector {
 
 /// The parameters that determine when a peer is suspected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Judge {
+pub struct DetectorSettings {
     /// The formula for φ.
     pub detector: Detector,
     /// The level at which a peer is suspected.
@@ -126,7 +126,7 @@ const SECANT_ITERATIONS_MAX: usize = 8;
 /// The secant method stops after a step of fewer microseconds than this.
 const SECANT_TOLERANCE_US: f64 = 100.0;
 
-impl Judge {
+impl DetectorSettings {
     /// Returns the unrounded φ after `silence` without a heartbeat.
     pub fn exact(&self, silence: Span, window: &Window) -> f64 {
         let silence_us = silence.0 as f64;
@@ -155,7 +155,7 @@ impl Judge {
 
     /// Returns the effective timeout: the shortest time without a heartbeat after which the peer is
     /// suspected, to the microsecond.
-    pub fn patience(&self, window: &Window) -> Span {
+    pub fn effective_timeout(&self, window: &Window) -> Span {
         if let Detector::Fixed(timeout) = self.detector {
             return timeout;
         }
@@ -286,8 +286,8 @@ mod tests {
         window
     }
 
-    fn judge(detector: Detector, deviation_min: Span, pause: Span) -> Judge {
-        Judge { detector, threshold: Level::thousandths(8_000), deviation_min, pause }
+    fn judge(detector: Detector, deviation_min: Span, pause: Span) -> DetectorSettings {
+        DetectorSettings { detector, threshold: Level::thousandths(8_000), deviation_min, pause }
     }
 
     #[test]
@@ -322,21 +322,21 @@ mod tests {
     fn threshold_eight_gives_a_different_timeout_per_formula() {
         let window = regular(Span::secs(1));
         let akka = judge(Detector::Akka, Span::millis(100), Span::secs(3));
-        assert_eq!(akka.patience(&window).0 / 1_000, 4_522);
-        assert!((akka.patience(&window).as_millis_f64() - 4_522.6).abs() < 0.1);
+        assert_eq!(akka.effective_timeout(&window).0 / 1_000, 4_522);
+        assert!((akka.effective_timeout(&window).as_millis_f64() - 4_522.6).abs() < 0.1);
         let cassandra = judge(Detector::Cassandra, Span::ZERO, Span::ZERO);
-        assert!((cassandra.patience(&window).as_millis_f64() / 1e3 - 18.42).abs() < 1e-3);
+        assert!((cassandra.effective_timeout(&window).as_millis_f64() / 1e3 - 18.42).abs() < 1e-3);
         let normal = judge(Detector::Normal, Span::millis(100), Span::ZERO);
-        assert!((normal.patience(&window).as_millis_f64() - 1_561.2).abs() < 0.1);
+        assert!((normal.effective_timeout(&window).as_millis_f64() - 1_561.2).abs() < 0.1);
         let fixed = judge(Detector::Fixed(Span::secs(2)), Span::ZERO, Span::ZERO);
-        assert_eq!(fixed.patience(&window), Span::secs(2));
+        assert_eq!(fixed.effective_timeout(&window), Span::secs(2));
     }
 
     #[test]
     fn without_a_minimum_deviation_the_first_delay_causes_suspicion() {
         let window = regular(Span::secs(1));
         let bare = judge(Detector::Normal, Span::ZERO, Span::ZERO);
-        assert_eq!(bare.patience(&window), Span(1_000_001));
+        assert_eq!(bare.effective_timeout(&window), Span(1_000_001));
         assert_eq!(bare.level(Span::secs(1), &window), Level::thousandths(0));
         assert_eq!(bare.level(Span::millis(1_001), &window), Level::HIGHEST);
     }
@@ -352,7 +352,7 @@ mod tests {
             let levels: Vec<Level> =
                 (0..200).map(|k| judge.level(Span::millis(k * 100), &window)).collect();
             assert!(levels.is_sorted(), "{detector:?}");
-            let timeout = judge.patience(&window);
+            let timeout = judge.effective_timeout(&window);
             assert!(judge.suspects(timeout, &window), "{detector:?}");
             assert!(!judge.suspects(Span(timeout.0 - 1), &window), "{detector:?}");
         }

@@ -29,8 +29,8 @@ impl Watcher {
         self.receive_from_boot(0, number)
     }
 
-    fn receive_from_boot(&mut self, life: u64, number: u64) -> Vec<Effect<PhiAccrual>> {
-        self.step(Event::Deliver { from: Address::Node(2), msg: Heartbeat { number, life } })
+    fn receive_from_boot(&mut self, incarnation: u64, number: u64) -> Vec<Effect<PhiAccrual>> {
+        self.step(Event::Deliver { from: Address::Node(2), msg: Heartbeat { number, incarnation } })
     }
 
     fn window(&self) -> Window {
@@ -41,7 +41,7 @@ impl Watcher {
     fn poll(&mut self, seconds: u64) -> bool {
         for _ in 0..seconds {
             self.at += Span::secs(1);
-            self.step(Event::Timeout(Timer::Look));
+            self.step(Event::Timeout(Timer::Poll));
         }
         self.state.suspects().any(|peer| peer == Address::Node(2))
     }
@@ -109,7 +109,7 @@ fn downtime_is_not_sampled_as_an_interval() {
     watcher.settle(5);
     let learnt = watcher.state.peer(2).map(|peer| peer.window.clone());
     watcher.at += Span::secs(100);
-    let msg = Heartbeat { number: 1, life: 77 };
+    let msg = Heartbeat { number: 1, incarnation: 77 };
     watcher.step(Event::Deliver { from: Address::Node(2), msg });
     assert_eq!(watcher.state.peer(2).map(|peer| peer.window.clone()), learnt);
 }
@@ -175,11 +175,14 @@ fn only_cassandra_suspects_nobody_right_after_its_own_pause() {
 
 #[test]
 fn a_long_polling_interval_is_not_a_local_pause() {
-    let look = Span::secs(40);
-    let mut watcher =
-        Watcher::new(PhiSpec { detector: Detector::Cassandra, look, ..PhiSpec::default() });
-    watcher.at += look;
-    assert!(!notes(&watcher.step(Event::Timeout(Timer::Look))).is_empty());
+    let poll_interval = Span::secs(40);
+    let mut watcher = Watcher::new(PhiSpec {
+        detector: Detector::Cassandra,
+        poll_interval,
+        ..PhiSpec::default()
+    });
+    watcher.at += poll_interval;
+    assert!(!notes(&watcher.step(Event::Timeout(Timer::Poll))).is_empty());
 }
 
 #[test]
@@ -188,7 +191,7 @@ fn non_monitor_ignores_heartbeats() {
     let mut node = Watcher::new(spec);
     node.settle(3);
     assert_eq!(node.state.peer(2), None);
-    let sent = node.step(Event::Timeout(Timer::Beat));
+    let sent = node.step(Event::Timeout(Timer::Heartbeat));
     let to: Vec<_> = sent
         .iter()
         .filter_map(|effect| if let Effect::Send { to, .. } = effect { Some(*to) } else { None })
@@ -224,7 +227,7 @@ fn timeout_is_exact_to_the_microsecond() {
         // `any` returns a pseudo-random number of up to `bits` bits. The numbers are roughly
         // log-uniform, so that the test covers durations from zero to hours.
         let any = |place: u64, bits: u64| mix(k << 8 | place) >> (63 - mix(!k ^ place) % bits);
-        let judge = suspicion_level::Judge {
+        let judge = suspicion_level::DetectorSettings {
             detector: [Detector::Normal, Detector::Akka, Detector::Cassandra][(k % 3) as usize],
             threshold: Level::thousandths(1 + any(0, 20) as u32),
             deviation_min: Span(any(1, 22) / 2),
@@ -232,7 +235,7 @@ fn timeout_is_exact_to_the_microsecond() {
         };
         let mut window = interval_window::Window::default();
         (0..k % 5).for_each(|place| window.push(Span(any(3 + place, 32)), 4));
-        let timeout = judge.patience(&window);
+        let timeout = judge.effective_timeout(&window);
         assert!(judge.suspects(timeout, &window), "{judge:?} {window:?}");
         let sooner = timeout.0.checked_sub(1).map(Span);
         assert!(

@@ -17,16 +17,18 @@ const FORGED_BIT: u64 = 7;
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
     Some(match (signer.lie_kind(), msg) {
         // Replace the key-value data in the message with a corrupted copy.
-        (LieKind::Contrary | LieKind::Value, Message::Update { version, store }) => {
+        (LieKind::Opposite | LieKind::Value, Message::Update { version, store }) => {
             Message::Update { version: *version, store: forge_store(store) }
         }
-        (LieKind::Value, Message::Copy { epoch, version, store }) => {
-            Message::Copy { epoch: *epoch, version: *version, store: forge_store(store) }
+        (LieKind::Value, Message::FenceReply { epoch, version, store }) => {
+            Message::FenceReply { epoch: *epoch, version: *version, store: forge_store(store) }
         }
         // When a new primary asks for this replica's data, claim to have none.
-        (LieKind::Denial, Message::Copy { epoch, .. }) => {
-            Message::Copy { epoch: *epoch, version: Version::default(), store: Store::default() }
-        }
+        (LieKind::Denial, Message::FenceReply { epoch, .. }) => Message::FenceReply {
+            epoch: *epoch,
+            version: Version::default(),
+            store: Store::default(),
+        },
         _ => return None,
     })
 }
@@ -43,7 +45,9 @@ pub(super) fn flip_bit(what: &mut Flip<'_, PrimaryBackup>, bit: u64) -> bool {
     match what {
         Flip::State(State { store, .. })
         | Flip::Stable(Stable { store, .. })
-        | Flip::Msg(Message::Update { store, .. } | Message::Copy { store, .. }) => store.flip(bit),
+        | Flip::Msg(Message::Update { store, .. } | Message::FenceReply { store, .. }) => {
+            store.flip(bit)
+        }
         Flip::Msg(_) => false,
     }
 }

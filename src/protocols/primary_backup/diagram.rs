@@ -83,7 +83,7 @@ impl<'a> Cluster<'a> {
 
     /// Shows how much of a primary's lease remains, by its own clock.
     fn lease_cell(&self, moment: &Moment<'_>, node: u16) -> Cell {
-        let Some(primary) = &self.states.state(node).lead else { return Cell::none() };
+        let Some(primary) = &self.states.state(node).primary_state else { return Cell::none() };
         let wall_clock = self.states.clocks(node, moment.now).wall;
         let remaining = primary.until.since(wall_clock);
         if remaining.0 == 0 {
@@ -105,7 +105,7 @@ impl<'a> Cluster<'a> {
         }
 
         // Highlight an old token only on a primary, because a backup does not write with its token.
-        let acts_as_primary = state.lead.is_some();
+        let acts_as_primary = state.primary_state.is_some();
         let is_stale_primary = acts_as_primary && token_of(state) < self.latest_token;
         let tone = if is_stale_primary { Tone::Bad } else { Tone::Plain };
         let token = Fact::new("token", Cell::of(tone, token_of(state)));
@@ -120,7 +120,7 @@ impl<'a> Cluster<'a> {
             vec![token, moment.stored(state.store.read(CARD_KEY))]
         };
 
-        let status = &moment.nodes[usize::from(node - 1)].glance;
+        let status = &moment.nodes[usize::from(node - 1)].status;
         if status.role == Role::Primary {
             facts.push(Fact::new("lease", self.lease_cell(moment, node)));
         }
@@ -148,7 +148,7 @@ impl<'a> Cluster<'a> {
 
     /// Describes a node that acts as primary although a later lease has been granted.
     fn describe_if_stale(&self, node: u16) -> Option<String> {
-        let token = self.states.state(node).lead.as_ref()?.epoch;
+        let token = self.states.state(node).primary_state.as_ref()?.epoch;
         if token >= self.latest_token {
             return None;
         }
@@ -164,7 +164,7 @@ impl<'a> Cluster<'a> {
 /// Returns the token of a primary's lease, or the highest token that a backup has seen.
 fn token_of(state: &State) -> u64 {
     let highest_seen = state.fence;
-    state.lead.as_ref().map_or(highest_seen, |primary| primary.epoch)
+    state.primary_state.as_ref().map_or(highest_seen, |primary| primary.epoch)
 }
 
 fn rule(spec: &PrimaryBackupSpec) -> String {

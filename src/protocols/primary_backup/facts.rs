@@ -65,7 +65,7 @@ pub(crate) fn quorum(spec: &PrimaryBackupSpec, nodes: u16, switches: &Switches) 
     let majority = replica_majority(nodes);
     // A write needs a majority with synchronous replication (`copy_first`), and only the primary
     // with fully asynchronous replication.
-    let needed = if switch_value(switches, "copy_first", spec.copy_first) {
+    let needed = if switch_value(switches, "copy_first", spec.synchronous_replication) {
         majority
     } else if switch_value(switches, "semi_sync", spec.semi_sync) {
         // The primary and one backup.
@@ -119,7 +119,8 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
 /// Lists the values in a message that carries a snapshot of the data, so that the UI can name one
 /// that a fault has altered.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
-    let (Message::Update { store, .. } | Message::Copy { store, .. }) = message.downcast_ref()?
+    let (Message::Update { store, .. } | Message::FenceReply { store, .. }) =
+        message.downcast_ref()?
     else {
         return None;
     };

@@ -15,7 +15,7 @@ impl Step<'_> {
     /// Boots the lock server. After a restart, an earlier lease may still be valid, so the server
     /// grants no new lease for a full lease period.
     pub(super) fn boot_lock_server(&mut self) {
-        if self.state.waits {
+        if self.state.awaits_old_lease {
             self.arm_expiry_timer();
         }
     }
@@ -35,7 +35,7 @@ impl Step<'_> {
     /// epochs keep increasing across restarts.
     pub(super) fn on_acquire(&mut self, from: Address, requested_at: Instant) {
         let is_held_by_other = self.state.holder.is_some_and(|holder| holder != from);
-        if is_held_by_other || self.state.waits {
+        if is_held_by_other || self.state.awaits_old_lease {
             return self.deny(from);
         }
 
@@ -70,6 +70,6 @@ impl Step<'_> {
             self.out.decide(DecisionKind::timeout(Awaited::LeaseRenewal, holder));
         }
         self.state.holder = None;
-        self.state.waits = false;
+        self.state.awaits_old_lease = false;
     }
 }

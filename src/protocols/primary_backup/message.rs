@@ -55,7 +55,7 @@ pub enum Message {
         epoch: u64,
     },
     /// Response to `Fence`, with the replica's state.
-    Copy {
+    FenceReply {
         /// Epoch from the `Fence` request.
         epoch: u64,
         /// Version of the data in `store`.
@@ -109,7 +109,7 @@ impl Message {
                 MessageSummary::new(&DENIED, [*epoch, u64::from(holder), 0, 0])
             }
             Message::Fence { epoch } => MessageSummary::new(&FENCE, [*epoch, 0, 0, 0]),
-            Message::Copy { epoch, version, .. } => {
+            Message::FenceReply { epoch, version, .. } => {
                 MessageSummary::new(&COPY, [*epoch, version.epoch, version.number, 0])
             }
             Message::Update { version, .. } => version_summary(&UPDATE, *version),

@@ -50,7 +50,7 @@
 //! # Asynchronous replication
 //!
 //! Waiting for a majority costs a round trip per write, so many systems acknowledge first and
-//! replicate afterwards (`copy_first` off). The newest writes are then on one disk only, and a
+//! replicate afterwards (`synchronous_replication` off). The newest writes are then on one disk only, and a
 //! failover loses them although they were acknowledged. Waiting for one backup (`semi_sync`) lets
 //! them survive the loss of the primary, provided that the next primary's catch-up includes that
 //! backup. This wait has no timeout.
@@ -79,8 +79,6 @@ use serde::{Deserialize, Serialize};
 use super::common::kv_store::Store;
 use super::two_phase_commit::require_cluster_node;
 use super::{Entry, InvalidSetting, ProtocolSpec};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_primary_backup::*;
 use crate::protocols::common::vote_set::majority;
 use crate::sim::{
     Address, ByzantineSigner, CallId, Event, Flip, MessageSummary, NodeStatus, Op, Outbox, Outcome,
@@ -126,10 +124,10 @@ pub struct PrimaryBackupSpec {
     /// Synchronous replication: whether a write is acknowledged only once a majority has it.
     /// Otherwise it is acknowledged once the primary has it, and replicated asynchronously.
     #[serde(skip_serializing_if = "is_on")]
-    #[serde(alias = "synchronous_replication")]
-    pub copy_first: bool,
+    #[serde(alias = "copy_first")]
+    pub synchronous_replication: bool,
     /// Semi-synchronous replication: whether a write is acknowledged only once one backup has it.
-    /// Applies only if synchronous replication (`copy_first`) is off.
+    /// Applies only if synchronous replication (`synchronous_replication`) is off.
     #[serde(skip_serializing_if = "is_off")]
     pub semi_sync: bool,
 }
@@ -168,7 +166,7 @@ impl Default for PrimaryBackupSpec {
             check_lease: true,
             lease_reads: false,
             idempotency: true,
-            copy_first: true,
+            synchronous_replication: true,
             semi_sync: false,
         }
     }
@@ -177,17 +175,17 @@ impl Default for PrimaryBackupSpec {
 /// Primary-backup's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "primary-backup",
-    also: &["primary-copy"],
+    aliases: &["primary-copy"],
     title: "a primary that holds a lease takes all writes and replicates them to backups",
-    bears: "replica crashes and restarts, as long as a majority and the lock server are up; with \
+    tolerates: "replica crashes and restarts, as long as a majority and the lock server are up; with \
             fencing, also pauses, delays and clock errors",
-    breaks: "without fencing, a primary that paused past its lease overwrites its successor's \
+    fails_under: "without fencing, a primary that paused past its lease overwrites its successor's \
              writes; without catch-up, a stale replica becomes primary; with asynchronous \
              replication, a failover loses the newest writes; lease reads depend on accurate \
              clocks",
-    ordinary: "One node holds a lease and is the primary. It takes each write, and acknowledges it \
+    introduction: "One node holds a lease and is the primary. It takes each write, and acknowledges it \
                once the backups have it.",
-    words: Terminology {
+    terminology: Terminology {
         epoch: "epoch",
         // Hide the number of writes. It restarts in each epoch, so it would mislead on its own.
         length: "",
@@ -197,12 +195,12 @@ pub static ENTRY: Entry = Entry {
     },
     source: "Budhiraja, Marzullo, Schneider and Toueg 1993; Gray and Cheriton 1989; Burrows 2006",
     nodes: 2..=1_000,
-    lies: [
+    byzantine_behaviours: [
         "as primary, a fabricated state",
         "a fabricated state, as primary and in state transfers",
         "that it has no data",
     ],
-    judged: &[
+    properties: &[
         "two leaders",
         "no leader",
         "stale write",
@@ -301,7 +299,7 @@ pub struct State {
     /// The current lease holder.
     pub holder: Option<Address>,
     /// Whether the lock server has just restarted and is waiting for any earlier lease to expire.
-    pub waits: bool,
+    pub awaits_old_lease: bool,
 
     // State used only by replicas.
     /// The highest epoch that this replica has seen. With fencing, it rejects messages from lower
@@ -315,7 +313,7 @@ pub struct State {
     pub primary: Option<Address>,
 
     /// Primary state; `None` unless this node is the primary.
-    pub lead: Option<PrimaryState>,
+    pub primary_state: Option<PrimaryState>,
 }
 
 /// Context for handling one event.
@@ -372,7 +370,7 @@ impl Step<'_> {
                 self.on_denied(epoch, holder);
             }
             Message::Fence { epoch } => self.on_fence(from, epoch),
-            Message::Copy { epoch, version, store } => {
+            Message::FenceReply { epoch, version, store } => {
                 self.on_replica_state(node, epoch, version, store);
             }
             Message::Update { version, store } => self.on_update(from, version, store),
@@ -389,7 +387,7 @@ impl Step<'_> {
     fn on_client_request(&mut self, call: CallId, op: Op) {
         if self.protocol.is_lock_server(self.state.me) {
             self.out.answer(call, Outcome::Redirect(self.state.holder));
-        } else if self.state.lead.is_some() {
+        } else if self.state.primary_state.is_some() {
             self.serve(call, op);
         } else {
             let primary = self.state.primary.filter(|node| *node != Address::Node(self.state.me));
@@ -422,12 +420,12 @@ impl Protocol for PrimaryBackup {
             me,
             granted,
             holder: None,
-            waits: is_restart && self.is_lock_server(me),
+            awaits_old_lease: is_restart && self.is_lock_server(me),
             fence,
             version,
             store,
             primary: None,
-            lead: None,
+            primary_state: None,
         };
 
         if self.is_lock_server(me) {
@@ -485,7 +483,7 @@ impl Protocol for PrimaryBackup {
             return Some("a replica has fenced off the epochs before that of its data");
         }
 
-        let primary = state.lead.as_ref()?;
+        let primary = state.primary_state.as_ref()?;
         if primary.epoch != state.fence {
             return Some("a primary has seen no later epoch");
         }
@@ -493,7 +491,7 @@ impl Protocol for PrimaryBackup {
             return Some("no replica has acknowledged a snapshot that the primary has not made");
         }
         let latest = Version { epoch: primary.epoch, number: primary.last };
-        let has_caught_up = primary.copies.is_none();
+        let has_caught_up = primary.replica_states.is_none();
         (has_caught_up && state.version != latest)
             .then_some("a primary that has caught up holds its own latest snapshot")
     }
@@ -527,7 +525,7 @@ impl Protocol for PrimaryBackup {
             ("check_lease", &mut spec.check_lease),
             ("lease_reads", &mut spec.lease_reads),
             ("idempotency", &mut spec.idempotency),
-            ("copy_first", &mut spec.copy_first),
+            ("copy_first", &mut spec.synchronous_replication),
             ("semi_sync", &mut spec.semi_sync),
         ]
     }

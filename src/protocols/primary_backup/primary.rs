@@ -55,11 +55,11 @@ pub struct PrimaryState {
     pub until: Instant,
     /// The data and version received from each other replica while this new primary catches up.
     /// `None` once catch-up is done.
-    pub copies: Option<BTreeMap<u16, (Version, Store)>>,
+    pub replica_states: Option<BTreeMap<u16, (Version, Store)>>,
     /// Whether the primary accepts client requests yet. A new primary that catches up from other
     /// replicas waits until the recovered data is committed. If `catch_up` is off, it accepts
     /// requests at once.
-    pub serves: bool,
+    pub is_serving: bool,
     /// Sequence number of the latest snapshot of the data that this primary has produced.
     pub last: u64,
     /// For each replica, the sequence number of the latest data snapshot that it has acknowledged.
@@ -84,8 +84,8 @@ impl PrimaryState {
         PrimaryState {
             epoch,
             until: lease_expiry,
-            copies: Some(BTreeMap::new()),
-            serves: false,
+            replica_states: Some(BTreeMap::new()),
+            is_serving: false,
             last: 0,
             acked: BTreeMap::new(),
             saves: VecDeque::new(),
@@ -107,7 +107,7 @@ impl PrimaryState {
     /// Synchronous replication needs a majority. Asynchronous replication needs only the primary's
     /// own disk, and with `semi_sync` also one backup.
     fn latest_committable(&self, protocol: &PrimaryBackup, me: u16) -> u64 {
-        let is_synchronous = protocol.spec.copy_first;
+        let is_synchronous = protocol.spec.synchronous_replication;
         if is_synchronous {
             return self.latest_acked_by(protocol.majority());
         }
@@ -127,7 +127,7 @@ impl Step<'_> {
         let expiry = requested_at + self.protocol.spec.lease;
         // A grant for the current epoch is a renewal. Grants can arrive out of order, so never
         // shorten the lease.
-        if let Some(primary) = &mut self.state.lead
+        if let Some(primary) = &mut self.state.primary_state
             && primary.epoch == epoch
         {
             primary.until = primary.until.max(expiry);
@@ -147,7 +147,7 @@ impl Step<'_> {
 
     fn become_primary(&mut self, epoch: u64, lease_expiry: Instant) {
         self.out.react(Reaction::TakesLease { epoch });
-        self.state.lead = Some(PrimaryState::new(epoch, lease_expiry));
+        self.state.primary_state = Some(PrimaryState::new(epoch, lease_expiry));
         self.state.primary = Some(Address::Node(self.state.me));
         self.state.fence = epoch;
         self.out.save(Delta::Fence(epoch));
@@ -168,15 +168,15 @@ impl Step<'_> {
     /// Begins the epoch with this node's own data, which may be stale, and serves it at once
     /// instead of waiting for it to commit.
     fn skip_catch_up(&mut self) {
-        let Some(primary) = &mut self.state.lead else { return };
-        primary.serves = true;
+        let Some(primary) = &mut self.state.primary_state else { return };
+        primary.is_serving = true;
         primary.committed = self.state.store.clone();
         self.begin_epoch(self.state.store.clone());
         self.out.decide(DecisionKind::SkipsCatchUp);
     }
 
     fn arm_lease_timer(&mut self) {
-        let Some(primary) = &self.state.lead else { return };
+        let Some(primary) = &self.state.primary_state else { return };
         let remaining = primary.until.since(self.out.now());
         self.out.arm(Timer::LeaseEnds, remaining..=remaining);
     }
@@ -184,7 +184,7 @@ impl Step<'_> {
     /// Handles the expiry of the lease timer by stepping down. With `check_lease`, rearms the timer
     /// instead if the local clock shows that the lease is still valid.
     pub(super) fn on_lease_timer(&mut self) {
-        let Some(primary) = &self.state.lead else { return };
+        let Some(primary) = &self.state.primary_state else { return };
         if self.protocol.spec.check_lease && self.out.now() < primary.until {
             return self.arm_lease_timer();
         }
@@ -194,7 +194,7 @@ impl Step<'_> {
 
     /// Steps down to backup. Pending requests get no response, because their outcome is unknown.
     pub(super) fn step_down(&mut self) {
-        self.state.lead = None;
+        self.state.primary_state = None;
         self.out.disarm(Timer::LeaseEnds);
         self.out.disarm(Timer::Resend);
         self.out.arm(Timer::Ask, self.protocol.spec.poll.0.clone());
@@ -212,11 +212,14 @@ impl Step<'_> {
         version: Version,
         store: Store,
     ) {
-        let Some(primary) = self.state.lead.as_mut().filter(|primary| primary.epoch == epoch)
+        let Some(primary) =
+            self.state.primary_state.as_mut().filter(|primary| primary.epoch == epoch)
         else {
             return self.out.ignore(Reason::NotWaiting);
         };
-        let Some(replies) = &mut primary.copies else { return self.out.ignore(Reason::HasQuorum) };
+        let Some(replies) = &mut primary.replica_states else {
+            return self.out.ignore(Reason::HasQuorum);
+        };
         replies.insert(node, (version, store));
         // Add one for this primary's own data.
         self.out.count(Counted::Replies, replies.len() + 1, self.protocol.majority());
@@ -226,8 +229,8 @@ impl Step<'_> {
     /// Finishes a new primary's catch-up once it has the data of a majority of replicas, counting
     /// its own: adopts the newest version and replicates it.
     fn try_finish_catch_up(&mut self) {
-        let Some(primary) = &self.state.lead else { return };
-        let Some(replies) = &primary.copies else { return };
+        let Some(primary) = &self.state.primary_state else { return };
+        let Some(replies) = &primary.replica_states else { return };
         if replies.len() + 1 < self.protocol.majority() {
             return;
         }
@@ -246,8 +249,8 @@ impl Step<'_> {
 
     /// Starts this primary's epoch with the data in `store`, and replicates that data.
     fn begin_epoch(&mut self, store: Store) {
-        let Some(primary) = &mut self.state.lead else { return };
-        primary.copies = None;
+        let Some(primary) = &mut self.state.primary_state else { return };
+        primary.replica_states = None;
 
         // Tell the correctness checks (oracles) what data the epoch begins with.
         let version = (primary.epoch, Address::Node(self.state.me));
@@ -259,14 +262,14 @@ impl Step<'_> {
 
     /// Stores a new snapshot of the data locally and sends it to all backups.
     fn replicate(&mut self, call: Option<CallId>, store: Store) {
-        let Some(primary) = &mut self.state.lead else { return };
+        let Some(primary) = &mut self.state.primary_state else { return };
         primary.last += 1;
         let number = primary.last;
         let version = Version { epoch: primary.epoch, number };
         primary.pending.push_back(Pending { number, call, store: store.clone() });
 
         let write_id = self.install_snapshot(version, store.clone());
-        if let Some(primary) = &mut self.state.lead {
+        if let Some(primary) = &mut self.state.primary_state {
             primary.saves.push_back((write_id, number));
         }
         self.send_to_others(&Message::Update { version, store });
@@ -275,14 +278,14 @@ impl Step<'_> {
     /// Serves a client request if the lease is still valid. Checking the lease is not enough for
     /// safety: the process can pause after the check, and then write after the lease has expired.
     pub(super) fn serve(&mut self, call: CallId, op: Op) {
-        let Some(primary) = &self.state.lead else { return };
+        let Some(primary) = &self.state.primary_state else { return };
         if self.protocol.spec.check_lease && self.out.now() >= primary.until {
             self.out.note(ProtocolEvent::Contained { by: "lease", from: call.client });
             self.out.decide(DecisionKind::LeaseExpires);
             self.step_down();
             return self.out.answer(call, Outcome::Redirect(None));
         }
-        if !primary.serves {
+        if !primary.is_serving {
             return self.out.answer(call, Outcome::Redirect(None));
         }
         match op {
@@ -292,7 +295,7 @@ impl Step<'_> {
     }
 
     fn write(&mut self, call: CallId, op: Op) {
-        let Some(primary) = &self.state.lead else { return };
+        let Some(primary) = &self.state.primary_state else { return };
         let deduplicate = self.protocol.spec.idempotency;
         if primary.pending.len() >= PENDING_MAX {
             return self.out.ignore(Reason::Full);
@@ -304,7 +307,7 @@ impl Step<'_> {
         }
 
         let mut store = self.state.store.clone();
-        let command = Command { call, op, once: deduplicate };
+        let command = Command { call, op, is_idempotent: deduplicate };
         // Record in the trace that a retried write is about to take effect a second time.
         if store.would_repeat(&command) {
             self.out.apply_again(call);
@@ -325,7 +328,7 @@ impl Step<'_> {
 
     /// Serves a read locally with `lease_reads`, and otherwise once a majority confirms the epoch.
     fn read(&mut self, call: CallId, key: u64) {
-        let Some(primary) = &mut self.state.lead else { return };
+        let Some(primary) = &mut self.state.primary_state else { return };
         if self.protocol.spec.lease_reads {
             let value = primary.committed.read(key);
             self.out.decide_on(call, DecisionKind::ReadsLocally { has_lease: true });
@@ -346,7 +349,8 @@ impl Step<'_> {
     /// Records a backup's confirmation of this epoch, which also covers all earlier `Confirm`
     /// rounds.
     pub(super) fn on_confirmed(&mut self, node: u16, epoch: u64, round: u64) {
-        let Some(primary) = self.state.lead.as_mut().filter(|primary| primary.epoch == epoch)
+        let Some(primary) =
+            self.state.primary_state.as_mut().filter(|primary| primary.epoch == epoch)
         else {
             return self.out.ignore(Reason::NotWaiting);
         };
@@ -363,7 +367,7 @@ impl Step<'_> {
     /// Responds to the waiting reads that a majority has confirmed, counting this primary.
     fn answer_reads(&mut self) {
         let backups_needed = self.protocol.majority() - 1;
-        let Some(primary) = &mut self.state.lead else { return };
+        let Some(primary) = &mut self.state.primary_state else { return };
         let confirmed_round = if backups_needed == 0 {
             primary.round
         } else {
@@ -377,14 +381,14 @@ impl Step<'_> {
     /// Records a backup's ack of a snapshot, which also covers all earlier snapshots of this epoch.
     pub(super) fn on_ack(&mut self, node: u16, version: Version) {
         let Some(primary) =
-            self.state.lead.as_mut().filter(|primary| primary.epoch == version.epoch)
+            self.state.primary_state.as_mut().filter(|primary| primary.epoch == version.epoch)
         else {
             return self.out.ignore(Reason::NotWaiting);
         };
         let latest_acked = primary.acked.entry(node).or_insert(0);
         *latest_acked = version.number.max(*latest_acked);
 
-        let is_synchronous = self.protocol.spec.copy_first;
+        let is_synchronous = self.protocol.spec.synchronous_replication;
         if is_synchronous {
             let acks = primary.acked.values().filter(|number| **number >= version.number).count();
             self.out.count(Counted::Acks, acks, self.protocol.majority());
@@ -398,7 +402,7 @@ impl Step<'_> {
     /// data written.
     pub(super) fn on_saved(&mut self, write_id: WriteId) {
         let me = self.state.me;
-        let Some(primary) = &mut self.state.lead else { return };
+        let Some(primary) = &mut self.state.primary_state else { return };
         let mut latest_saved = None;
         while let Some((_, number)) = primary.saves.pop_front_if(|(id, _)| *id <= write_id) {
             latest_saved = Some(number);
@@ -412,16 +416,16 @@ impl Step<'_> {
     /// Commits the pending snapshots of the data that have enough acks, and responds to the clients
     /// whose writes produced them.
     fn advance_commit(&mut self) {
-        let Some(primary) = &mut self.state.lead else { return };
+        let Some(primary) = &mut self.state.primary_state else { return };
         let committable = primary.latest_committable(self.protocol, self.state.me);
-        let is_asynchronous = !self.protocol.spec.copy_first;
+        let is_asynchronous = !self.protocol.spec.synchronous_replication;
         while let Some(snapshot) =
             primary.pending.pop_front_if(|pending| pending.number <= committable)
         {
             // The epoch's first snapshot holds the recovered data. Once it commits, requests are
             // served.
             primary.committed = snapshot.store;
-            primary.serves = true;
+            primary.is_serving = true;
 
             let Some(call) = snapshot.call else { continue };
             // Record in the trace if the write is acknowledged before a majority has it, because a
@@ -439,12 +443,12 @@ impl Step<'_> {
     /// requests.
     pub(super) fn resend(&mut self) {
         let me = self.state.me;
-        let Some(primary) = &self.state.lead else { return };
+        let Some(primary) = &self.state.primary_state else { return };
         let epoch = primary.epoch;
         let backups = self.protocol.replicas().filter(|node| *node != me);
 
         // While this primary is still catching up, it lacks replies to its `Fence`.
-        if let Some(replies) = &primary.copies {
+        if let Some(replies) = &primary.replica_states {
             for node in backups.filter(|node| !replies.contains_key(node)) {
                 self.out.send(Address::Node(node), Message::Fence { epoch });
             }
@@ -467,7 +471,7 @@ impl Step<'_> {
 /// Returns the highest of `numbers` if `rank` is 1, the second highest if it is 2, and so on.
 /// Returns 0 if there are too few numbers.
 fn nth_highest(numbers: impl Iterator<Item = u64>, rank: usize) -> u64 {
-    let mut numbers: smallvec::SmallVec<[u64; 16]> = numbers.collect();
+    let mut numbers: smallvec::SmallVec<u64, 16> = numbers.collect();
     numbers.sort_unstable_by(|a, b| b.cmp(a));
     numbers.get(rank - 1).copied().unwrap_or(0)
 }

@@ -17,7 +17,7 @@ impl Step<'_> {
     pub(super) fn request_lease(&mut self) {
         let lock_server = self.protocol.spec.lock;
         let now = self.out.now();
-        if let Some(primary) = &self.state.lead {
+        if let Some(primary) = &self.state.primary_state {
             self.out.send(lock_server, Message::Renew { epoch: primary.epoch, at: now });
             self.out.arm(Timer::Ask, self.protocol.spec.renew..=self.protocol.spec.renew);
         } else {
@@ -35,7 +35,7 @@ impl Step<'_> {
         // `epoch` is the lock server's latest. This node's lease has ended if a later one has been
         // granted, or if the server no longer lists this node as the holder of the same one.
         let steps_down =
-            self.state.lead.as_ref().is_some_and(|primary| {
+            self.state.primary_state.as_ref().is_some_and(|primary| {
                 primary.epoch < epoch || (primary.epoch == epoch && !is_holder)
             });
         self.out.react(Reaction::NotesDenial { steps_down });
@@ -55,7 +55,7 @@ impl Step<'_> {
         let version = self.state.version;
         let store = self.state.store.clone();
         self.out.react(Reaction::Fences { epoch });
-        self.out.send(from, Message::Copy { epoch, version, store });
+        self.out.send(from, Message::FenceReply { epoch, version, store });
     }
 
     /// Returns whether this replica must reject a primary's message from `epoch`.
@@ -76,7 +76,7 @@ impl Step<'_> {
             self.state.fence = epoch;
             self.out.save(Delta::Fence(epoch));
         }
-        if self.state.lead.as_ref().is_some_and(|primary| primary.epoch < epoch) {
+        if self.state.primary_state.as_ref().is_some_and(|primary| primary.epoch < epoch) {
             self.step_down();
         }
     }
@@ -138,7 +138,7 @@ impl Step<'_> {
 
     /// Steps down if another replica reports a higher epoch.
     pub(super) fn on_epoch_rejected(&mut self, epoch: u64) {
-        if self.state.lead.as_ref().is_some_and(|primary| primary.epoch < epoch) {
+        if self.state.primary_state.as_ref().is_some_and(|primary| primary.epoch < epoch) {
             self.out.react(Reaction::NotesDenial { steps_down: true });
             self.step_down();
         } else {

@@ -24,7 +24,7 @@ impl PrimaryBackup {
 
         let latest = state.version.number;
         let leader = state.primary;
-        let primary_state = state.lead.as_ref();
+        let primary_state = state.primary_state.as_ref();
         let Some(primary) = primary_state else {
             let fencing_token = state.fence;
             return NodeStatus {
@@ -59,7 +59,7 @@ impl PrimaryBackup {
             ("fencing token", state.fence.to_string()),
             ("state", format!("version {}, epoch {}", state.version.number, state.version.epoch)),
         ];
-        let primary_state = state.lead.as_ref();
+        let primary_state = state.primary_state.as_ref();
         if let Some(primary) = primary_state {
             rows.extend(self.primary_rows(primary));
         }
@@ -68,10 +68,10 @@ impl PrimaryBackup {
 
     fn primary_rows(&self, primary: &PrimaryState) -> Vec<(&'static str, String)> {
         // A new primary first catches up by collecting the data of a majority of the replicas.
-        let activity = if let Some(peer_snapshots) = &primary.copies {
+        let activity = if let Some(peer_snapshots) = &primary.replica_states {
             let collected = peer_snapshots.len() + 1; // Its own data counts too.
             format!("catching up: {collected} of {}", self.majority())
-        } else if primary.serves {
+        } else if primary.is_serving {
             "serving".to_owned()
         } else {
             "replicating the recovered state".to_owned()
@@ -86,7 +86,7 @@ impl PrimaryBackup {
 }
 
 fn lock_server_rows(state: &State) -> Vec<(&'static str, String)> {
-    let is_waiting_after_restart = state.waits;
+    let is_waiting_after_restart = state.awaits_old_lease;
     let awaited = if is_waiting_after_restart {
         "any lease granted before its restart to expire".to_owned()
     } else if let Some(holder) = state.holder {

@@ -102,7 +102,7 @@ impl Step<'_> {
         self.out.react(Reaction::Compares { differs });
         if differs {
             self.out
-                .send(Address::Node(from), Message::Differences { copies: newer_values, wanted });
+                .send(Address::Node(from), Message::Differences { entries: newer_values, wanted });
         }
     }
 
@@ -132,7 +132,7 @@ impl Step<'_> {
         let requested: Vec<_> = wanted.iter().take(DIGEST_MAX).filter_map(entry_of).collect();
         self.out.react(Reaction::Sends(requested.len()));
         if !requested.is_empty() {
-            let response = Message::Differences { copies: requested, wanted: Vec::new() };
+            let response = Message::Differences { entries: requested, wanted: Vec::new() };
             self.out.send(Address::Node(from), response);
         }
     }

@@ -80,14 +80,14 @@ impl Step<'_> {
             acked: BTreeSet::new(),
         };
         self.state.pending.insert(call, pending);
-        self.out.arm(Timer::Patience(call), self.protocol.spec.patience.0.clone());
+        self.out.arm(Timer::QuorumTimeout(call), self.protocol.spec.timeout.0.clone());
 
-        if is_write && !self.protocol.spec.ask_first {
+        if is_write && !self.protocol.spec.version_query {
             self.out.react(Reaction::Replicates);
             return self.put(call);
         }
         self.out.react(Reaction::AsksReplicas);
-        let query = Message::Ask { call, key: op.key() };
+        let query = Message::Get { call, key: op.key() };
         self.send_to_others(&query);
         self.continue_if_read_quorum(call);
     }
@@ -114,19 +114,19 @@ impl Step<'_> {
     /// Handles a message from another replica.
     pub(super) fn deliver(&mut self, from: u16, msg: Message) {
         match msg {
-            Message::Ask { call, key } => self.on_query(from, call, key),
-            Message::Tell { call, key, copy, made } => {
+            Message::Get { call, key } => self.on_query(from, call, key),
+            Message::GetReply { call, key, stored: copy, made } => {
                 self.report_query_reply(from, call, key);
                 self.on_query_reply(from, call, key, copy, made);
             }
-            Message::Put { call, key, copy, repairs } => {
+            Message::Put { call, key, versioned: copy, repairs } => {
                 self.on_put(from, call, key, copy, repairs);
             }
-            Message::Kept { call, version } => self.on_put_ack(from, call, version),
+            Message::PutAck { call, version } => self.on_put_ack(from, call, version),
             Message::Digest { from: first, to: last, versions } => {
                 self.on_digest(from, &(first..=last), &versions);
             }
-            Message::Differences { copies, wanted } => self.on_differences(from, copies, &wanted),
+            Message::Differences { entries, wanted } => self.on_differences(from, entries, &wanted),
         }
     }
 
@@ -134,7 +134,7 @@ impl Step<'_> {
     fn on_query(&mut self, from: u16, call: CallId, key: u64) {
         let stored = self.state.store.get(key);
         self.out.react(Reaction::Reports(stored.map(|stored| stored.value)));
-        let response = Message::Tell { call, key, copy: stored, made: self.earlier_version(call) };
+        let response = Message::GetReply { call, key, stored, made: self.earlier_version(call) };
         self.out.send(Address::Node(from), response);
     }
 
@@ -164,16 +164,16 @@ impl Step<'_> {
         }
         if is_repair && is_newer {
             let mechanism =
-                if self.protocol.spec.wait_for_repair { "write-back" } else { "read repair" };
+                if self.protocol.spec.read_write_back { "write-back" } else { "read repair" };
             self.out.note(ProtocolEvent::Contained { by: mechanism, from: sender });
         }
 
         // Ack even if the value was not stored. That normally means that the replica already has
         // this version or a newer one.
-        self.out.send(sender, Message::Kept { call, version: versioned.version });
+        self.out.send(sender, Message::PutAck { call, version: versioned.version });
         // If a key is written often, this may be the only sign that the writer's updates arrive.
         if previous.is_some_and(|previous| previous.version > versioned.version) {
-            self.out.note(ProtocolEvent::Superseded(versioned.held(key)));
+            self.out.note(ProtocolEvent::Superseded(versioned.stored_version(key)));
         }
     }
 
@@ -186,7 +186,7 @@ impl Step<'_> {
         let is_from_this_request = call.key() == versioned.call;
         if may_repeat
             && is_from_this_request
-            && store.is_news(key, &versioned)
+            && store.is_newer(key, &versioned)
             && store.version_of(versioned.call).is_some()
         {
             self.out.apply_again(call);
@@ -197,15 +197,15 @@ impl Step<'_> {
     /// one.
     pub(super) fn store_if_newer(&mut self, key: u64, versioned: VersionedValue) -> bool {
         self.state.highest_stamp = self.state.highest_stamp.max(versioned.version.stamp);
-        let is_newer = self.state.store.is_news(key, &versioned);
+        let is_newer = self.state.store.is_newer(key, &versioned);
         if is_newer {
             self.state.writes_stored += 1;
-            self.out.note(ProtocolEvent::Holds(versioned.held(key)));
+            self.out.note(ProtocolEvent::ValueStored(versioned.stored_version(key)));
         }
         // Even if the value loses, `keep` remembers its request ID, so that a retry of that write
         // gets the same version.
         if is_newer || self.state.store.version_of(versioned.call).is_none() {
-            self.state.store.keep(key, versioned);
+            self.state.store.store_if_newer(key, versioned);
             self.out.save(Delta { key, versioned });
         }
         is_newer
@@ -249,7 +249,7 @@ impl Step<'_> {
         }
         match pending.op {
             Op::Write { .. } => self.put(call),
-            Op::Read { .. } if self.protocol.spec.wait_for_repair => self.write_back(call),
+            Op::Read { .. } if self.protocol.spec.read_write_back => self.write_back(call),
             Op::Read { .. } => self.answer_read(call),
         }
     }
@@ -279,15 +279,17 @@ impl Step<'_> {
             TimestampSource::Clock => self.out.now().0,
             TimestampSource::Counter => self.state.highest_stamp.saturating_add(1),
         };
-        let mut version = Version { stamp, by: self.state.me };
+        let mut version = Version { stamp, coordinator: self.state.me };
 
-        if self.protocol.spec.ask_first
+        if self.protocol.spec.version_query
             && let Some(newest) = reported.max(stored)
             && newest.version.stamp >= stamp
         {
             version.stamp = newest.version.stamp.saturating_add(1);
-            self.masked_faults
-                .push(MaskedFault { mechanism: "version query", faulty_node: newest.version.by });
+            self.masked_faults.push(MaskedFault {
+                mechanism: "version query",
+                faulty_node: newest.version.coordinator,
+            });
         }
         if stored.is_some_and(|stored| stored.version == version) {
             version.stamp = version.stamp.saturating_add(1);
@@ -315,7 +317,7 @@ impl Step<'_> {
 
         self.report_if_applied_again(call, key, versioned);
         self.store_if_newer(key, versioned);
-        let msg = Message::Put { call, key, copy: versioned, repairs: is_read };
+        let msg = Message::Put { call, key, versioned, repairs: is_read };
         for node in self.other_replicas().filter(|node| !acked.contains(node)) {
             self.out.send(Address::Node(node), msg.clone());
         }
@@ -366,7 +368,7 @@ impl Step<'_> {
 
     fn finish(&mut self, call: CallId, outcome: Outcome) {
         self.state.pending.remove(&call);
-        self.out.disarm(Timer::Patience(call));
+        self.out.disarm(Timer::QuorumTimeout(call));
         self.out.answer(call, outcome);
     }
 
@@ -429,13 +431,13 @@ impl Step<'_> {
 
         for node in stale_replicas {
             if node != me {
-                let msg = Message::Put { call, key, copy: newest, repairs: true };
+                let msg = Message::Put { call, key, versioned: newest, repairs: true };
                 self.out.send(Address::Node(node), msg);
                 continue;
             }
             let is_repaired = self.store_if_newer(key, newest);
             if is_repaired {
-                let from = Address::Node(newest.version.by);
+                let from = Address::Node(newest.version.coordinator);
                 self.out.note(ProtocolEvent::Contained { by: "read repair", from });
             }
         }
@@ -452,7 +454,7 @@ impl Step<'_> {
             .is_some_and(|pending| pending.replies.len() == replica_count)
         {
             self.state.pending.remove(&call);
-            self.out.disarm(Timer::Patience(call));
+            self.out.disarm(Timer::QuorumTimeout(call));
         }
     }
 

@@ -35,8 +35,8 @@ pub(crate) static FACTS: Facts = Facts {
 pub(crate) fn quorum(spec: &QuorumSpec, nodes: u16, switches: &Switches) -> Quorum {
     let read = usize::from(spec.read_size(nodes));
     let write = usize::from(spec.write_size(nodes));
-    let reads_first = switch_value(switches, "ask_first", spec.ask_first);
-    let writes_back = switch_value(switches, "wait_for_repair", spec.wait_for_repair);
+    let reads_first = switch_value(switches, "ask_first", spec.version_query);
+    let writes_back = switch_value(switches, "wait_for_repair", spec.read_write_back);
     let (needed, to_read) = if switch_value(switches, "sloppy", spec.sloppy) {
         // After its timeout, the coordinator of a sloppy quorum responds with whatever it has.
         (1, 1)
@@ -99,13 +99,13 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
 /// Lists the values that a message carries, so that the UI can name them.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
     Some(match message.downcast_ref()? {
-        Message::Tell { copy, .. } => {
+        Message::GetReply { stored: copy, .. } => {
             Contents::about(copy.iter().map(|copy| Item::value(copy.value)))
         }
-        Message::Put { copy, .. } => Contents::about([Item::value(copy.value)]),
-        Message::Differences { copies, .. } => {
-            Contents::about(copies.iter().map(|(_, copy)| Item::value(copy.value)))
+        Message::Put { versioned: copy, .. } => Contents::about([Item::value(copy.value)]),
+        Message::Differences { entries, .. } => {
+            Contents::about(entries.iter().map(|(_, copy)| Item::value(copy.value)))
         }
-        Message::Ask { .. } | Message::Kept { .. } | Message::Digest { .. } => return None,
+        Message::Get { .. } | Message::PutAck { .. } | Message::Digest { .. } => return None,
     })
 }

@@ -1,7 +1,7 @@
 //! Messages between quorum store replicas, in protocol order.
 //!
-//! The replica that coordinates a client's request reads with `Ask` and `Tell`, and writes with
-//! `Put` and `Kept`. In the background, replicas reconcile their stores (*anti-entropy*) with
+//! The replica that coordinates a client's request reads with `Get` and `GetReply`, and writes with
+//! `Put` and `PutAck`. In the background, replicas reconcile their stores (*anti-entropy*) with
 //! `Digest` and `Differences`.
 //!
 //! Each `MessageKind` describes a message for the trace and the UI. Its `fields` name the numbers
@@ -11,10 +11,10 @@ use super::replica_store::{Version, VersionedValue};
 use crate::protocols::message_facts::Label;
 use crate::sim::{CallId, MessageClass, MessageKind, MessageSummary};
 
-/// `Ask`, a read request to a replica.
+/// `Get`, a read request to a replica.
 pub static ASK: MessageKind =
     MessageKind { name: "Ask", glyph: '?', nature: MessageClass::Request, fields: &["key"] };
-/// `Tell`, the response to `Ask`.
+/// `GetReply`, the response to `Get`.
 pub static TELL: MessageKind = MessageKind {
     name: "Tell",
     glyph: '=',
@@ -35,7 +35,7 @@ pub static REPAIR: MessageKind = MessageKind {
     nature: MessageClass::Request,
     fields: &["key", "value", "stamp", "by"],
 };
-/// `Kept`, the ack of a `Put`.
+/// `PutAck`, the ack of a `Put`.
 pub static KEPT: MessageKind =
     MessageKind {
         name: "Kept", glyph: '✓', nature: MessageClass::Reply, fields: &["stamp", "by"]
@@ -59,19 +59,19 @@ pub static DIFFERENCES: MessageKind = MessageKind {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Message {
     /// Requests the receiver's value and version for a key.
-    Ask {
+    Get {
         /// ID of the client request.
         call: CallId,
         key: u64,
     },
-    /// Response to `Ask`.
-    Tell {
+    /// Response to `Get`.
+    GetReply {
         /// ID of the client request.
         call: CallId,
         /// The key that was read.
         key: u64,
         /// The stored value and version, if any.
-        copy: Option<VersionedValue>,
+        stored: Option<VersionedValue>,
         /// The version assigned to an earlier attempt of this write, if the replica has seen one.
         made: Option<Version>,
     },
@@ -81,12 +81,12 @@ pub enum Message {
         call: CallId,
         key: u64,
         /// The value and its version.
-        copy: VersionedValue,
+        versioned: VersionedValue,
         /// Whether this is a read repair or write-back instead of a client write.
         repairs: bool,
     },
     /// Acknowledges a `Put`: the replica has stored this version or a newer one.
-    Kept {
+    PutAck {
         /// ID of the client request.
         call: CallId,
         /// The acknowledged version.
@@ -104,7 +104,7 @@ pub enum Message {
     /// Anti-entropy: exchanges the entries on which two replicas differ.
     Differences {
         /// Entries that are missing or stale on the receiver.
-        copies: Vec<(u64, VersionedValue)>,
+        entries: Vec<(u64, VersionedValue)>,
         /// Keys that are missing or stale on the sender.
         wanted: Vec<u64>,
     },
@@ -114,23 +114,25 @@ impl Message {
     /// Returns the message's kind and key fields, for display.
     pub(super) fn trace_summary(&self) -> MessageSummary {
         match self {
-            Message::Ask { key, .. } => MessageSummary::new(&ASK, [*key, 0, 0, 0]),
-            Message::Tell { key, copy: Some(versioned), .. } => {
+            Message::Get { key, .. } => MessageSummary::new(&ASK, [*key, 0, 0, 0]),
+            Message::GetReply { key, stored: Some(versioned), .. } => {
                 MessageSummary::new(&TELL, value_fields(*key, versioned))
             }
-            Message::Tell { key, copy: None, .. } => MessageSummary::new(&TELL, [*key, 0, 0, 0]),
-            Message::Put { key, copy: versioned, repairs, .. } => MessageSummary::new(
+            Message::GetReply { key, stored: None, .. } => {
+                MessageSummary::new(&TELL, [*key, 0, 0, 0])
+            }
+            Message::Put { key, versioned, repairs, .. } => MessageSummary::new(
                 if *repairs { &REPAIR } else { &PUT },
                 value_fields(*key, versioned),
             ),
-            Message::Kept { version, .. } => {
-                MessageSummary::new(&KEPT, [version.stamp, u64::from(version.by), 0, 0])
+            Message::PutAck { version, .. } => {
+                MessageSummary::new(&KEPT, [version.stamp, u64::from(version.coordinator), 0, 0])
             }
             Message::Digest { from, versions, .. } => {
                 MessageSummary::new(&DIGEST, [versions.len() as u64, *from, 0, 0])
             }
-            Message::Differences { copies, wanted } => {
-                MessageSummary::new(&DIFFERENCES, [copies.len() as u64, wanted.len() as u64, 0, 0])
+            Message::Differences { entries, wanted } => {
+                MessageSummary::new(&DIFFERENCES, [entries.len() as u64, wanted.len() as u64, 0, 0])
             }
         }
     }
@@ -138,19 +140,19 @@ impl Message {
     /// Returns the first versioned value in the message, if any.
     pub(super) fn versioned_mut(&mut self) -> Option<&mut VersionedValue> {
         match self {
-            Message::Tell { copy: versioned, .. } => versioned.as_mut(),
-            Message::Put { copy: versioned, .. } => Some(versioned),
-            Message::Differences { copies, .. } => {
-                copies.first_mut().map(|(_, versioned)| versioned)
+            Message::GetReply { stored: versioned, .. } => versioned.as_mut(),
+            Message::Put { versioned, .. } => Some(versioned),
+            Message::Differences { entries, .. } => {
+                entries.first_mut().map(|(_, versioned)| versioned)
             }
-            Message::Ask { .. } | Message::Kept { .. } | Message::Digest { .. } => None,
+            Message::Get { .. } | Message::PutAck { .. } | Message::Digest { .. } => None,
         }
     }
 }
 
 /// Returns the summary fields of a message that carries a versioned value.
 fn value_fields(key: u64, versioned: &VersionedValue) -> [u64; 4] {
-    [key, versioned.value, versioned.version.stamp, u64::from(versioned.version.by)]
+    [key, versioned.value, versioned.version.stamp, u64::from(versioned.version.coordinator)]
 }
 
 /// Returns the long and short labels that the UI shows for a message, or `None` to use the name of

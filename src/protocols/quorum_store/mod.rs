@@ -30,8 +30,8 @@
 //! This gives a *regular* register (Lamport, "On interprocess communication", 1986), which is not
 //! linearizable: during a write, one read may return the new value and a later read the old one.
 //! Two more rules make it linearizable. A read waits until W replicas store the value that it will
-//! return (`wait_for_repair`). A write first queries R replicas and picks a higher version
-//! (`ask_first`), so that version order matches write order regardless of clocks.
+//! return (`read_write_back`). A write first queries R replicas and picks a higher version
+//! (`version_query`), so that version order matches write order regardless of clocks.
 //!
 //! This holds only for requests that a single coordinator completes. If a client retries a write on
 //! another coordinator that has not seen the first version, the write gets two versions. The same
@@ -79,8 +79,6 @@ pub use replica_store::{CALLS_KEPT, KEYS_MAX, ReplicaStore, Version, VersionedVa
 use serde::{Deserialize, Serialize};
 
 use super::{Entry, InvalidSetting, ProtocolSpec, check_range};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_quorum_store::*;
 use crate::protocols::common::vote_set::majority;
 use crate::sim::collections::SmallMap;
 use crate::sim::time::SpanRange;
@@ -121,13 +119,13 @@ pub struct QuorumSpec {
     /// The source of version timestamps.
     pub stamps: TimestampSource,
     /// Whether a write first queries R replicas and picks a higher version than theirs.
-    #[serde(alias = "version_query")]
-    pub ask_first: bool,
+    #[serde(alias = "ask_first")]
+    pub version_query: bool,
     /// Whether a read sends the newest value to the stale replicas that it finds.
     pub read_repair: bool,
     /// Whether a read waits until W replicas store the value that it returns (write-back).
-    #[serde(alias = "read_write_back")]
-    pub wait_for_repair: bool,
+    #[serde(alias = "wait_for_repair")]
+    pub read_write_back: bool,
     /// Whether a coordinator that times out still responds to the client, although fewer than R or
     /// W replicas have replied (a sloppy quorum).
     pub sloppy: bool,
@@ -136,7 +134,8 @@ pub struct QuorumSpec {
     /// Anti-entropy interval, sampled from this range for each round.
     pub anti_entropy: SpanRange,
     /// Timeout for a coordinator to reach its quorum.
-    pub patience: SpanRange,
+    #[serde(rename = "patience")]
+    pub timeout: SpanRange,
     /// Whether a retried write reuses the version of its earlier attempt.
     pub idempotency: bool,
 }
@@ -147,13 +146,13 @@ impl Default for QuorumSpec {
             read: None,
             write: None,
             stamps: TimestampSource::Clock,
-            ask_first: false,
+            version_query: false,
             read_repair: true,
-            wait_for_repair: false,
+            read_write_back: false,
             sloppy: false,
             reconciliation: true,
             anti_entropy: SpanRange::millis(200, 400),
-            patience: SpanRange::millis(100, 100),
+            timeout: SpanRange::millis(100, 100),
             idempotency: true,
         }
     }
@@ -162,28 +161,28 @@ impl Default for QuorumSpec {
 /// The quorum store's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "quorum-store",
-    also: &["quorum", "dynamo"],
+    aliases: &["quorum", "dynamo"],
     title: "leaderless replication: W of n replicas store a write, R of n serve a read",
-    bears: "crashes and partitions that leave R and W replicas reachable; with sloppy quorums, any \
+    tolerates: "crashes and partitions that leave R and W replicas reachable; with sloppy quorums, any \
             number",
-    breaks: "two reads during a write may return the new value and then the old one; with a clock \
+    fails_under: "two reads during a write may return the new value and then the old one; with a clock \
              that is ahead, later writes are lost; if R + W is at most n, reads can be stale; a \
              write that is retried on another node may execute twice",
-    ordinary: "Any node coordinates a request. W replicas must store a write, R must respond to a \
+    introduction: "Any node coordinates a request. W replicas must store a write, R must respond to a \
                read, and the newest version wins.",
-    words: Terminology {
+    terminology: Terminology {
         length: "writes",
         roles: &[(Role::Member, "replica")],
         ..Terminology::NONE
     },
     source: "Gifford, SOSP 1979; DeCandia and others, SOSP 2007; Attiya, Bar-Noy and Dolev, 1995",
     nodes: 1..=100,
-    lies: [
+    byzantine_behaviours: [
         "a fabricated value with the real version",
         "a fabricated value with the newest version",
         "that it has no data",
     ],
-    judged: &[
+    properties: &[
         "regular",
         "no lost update",
         "linearizable",
@@ -213,7 +212,7 @@ impl QuorumSpec {
     /// Fails if a timer or quorum size is out of range.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         super::check_timer_range("anti_entropy", &self.anti_entropy)?;
-        super::check_timer_range("patience", &self.patience)?;
+        super::check_timer_range("patience", &self.timeout)?;
         for (field, quorum) in [("read", self.read), ("write", self.write)] {
             if let Some(quorum) = quorum {
                 check_range(field, u64::from(quorum), 1..=u64::from(nodes))?;
@@ -234,7 +233,7 @@ pub struct QuorumStore {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Timer {
     /// Quorum timeout for the given request.
-    Patience(CallId),
+    QuorumTimeout(CallId),
     /// Start the next anti-entropy exchange.
     Reconcile,
 }
@@ -334,7 +333,7 @@ impl Protocol for QuorumStore {
         let me = me.node().expect("only members of the cluster run the protocol");
         if let Some(disk) = disk {
             let on_disk: Vec<StoredVersion> =
-                disk.from(0).map(|(key, versioned)| versioned.held(key)).collect();
+                disk.from(0).map(|(key, versioned)| versioned.stored_version(key)).collect();
             out.note(ProtocolEvent::Found(on_disk.into()));
         }
         out.note(ProtocolEvent::Role { role: Role::Member, epoch: 0 });
@@ -358,7 +357,7 @@ impl Protocol for QuorumStore {
         match event {
             Event::Request { call, op } => step.on_client_request(call, op),
             Event::Deliver { from: Address::Node(from), msg } => step.deliver(from, msg),
-            Event::Timeout(Timer::Patience(call)) => step.on_quorum_timeout(call),
+            Event::Timeout(Timer::QuorumTimeout(call)) => step.on_quorum_timeout(call),
             Event::Timeout(Timer::Reconcile) => step.start_anti_entropy(),
             Event::Deliver { .. } | Event::Saved(_) => {}
         }
@@ -366,7 +365,7 @@ impl Protocol for QuorumStore {
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
-        stable.keep(delta.key, delta.versioned);
+        stable.store_if_newer(delta.key, delta.versioned);
     }
 
     fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
@@ -436,7 +435,7 @@ impl Protocol for QuorumStore {
 
     fn timer(timer: &Timer) -> TimerKind {
         match timer {
-            Timer::Patience(_) => TimerKind { name: "patience", awaits: true },
+            Timer::QuorumTimeout(_) => TimerKind { name: "patience", awaits: true },
             Timer::Reconcile => TimerKind { name: "anti-entropy", awaits: false },
         }
     }
@@ -444,9 +443,9 @@ impl Protocol for QuorumStore {
     fn switches(&mut self) -> Vec<(&'static str, &mut bool)> {
         let spec = &mut self.spec;
         vec![
-            ("ask_first", &mut spec.ask_first),
+            ("ask_first", &mut spec.version_query),
             ("read_repair", &mut spec.read_repair),
-            ("wait_for_repair", &mut spec.wait_for_repair),
+            ("wait_for_repair", &mut spec.read_write_back),
             ("sloppy", &mut spec.sloppy),
             ("reconciliation", &mut spec.reconciliation),
             ("idempotency", &mut spec.idempotency),
@@ -468,13 +467,13 @@ impl Protocol for QuorumStore {
         let mut forged = msg.clone();
         if signer.lie_kind() == LieKind::Denial {
             match &mut forged {
-                Message::Tell { copy, made: earlier_version, .. } => {
-                    *copy = None;
+                Message::GetReply { stored, made: earlier_version, .. } => {
+                    *stored = None;
                     *earlier_version = None;
                 }
                 Message::Digest { versions, .. } => versions.clear(),
-                Message::Differences { copies, .. } => copies.clear(),
-                Message::Ask { .. } | Message::Put { .. } | Message::Kept { .. } => return None,
+                Message::Differences { entries, .. } => entries.clear(),
+                Message::Get { .. } | Message::Put { .. } | Message::PutAck { .. } => return None,
             }
             return Some(forged);
         }

@@ -22,7 +22,7 @@ pub struct Version {
     /// Timestamp: the coordinator's clock in microseconds, or its logical counter.
     pub stamp: u64,
     /// ID of the node that coordinated the write, which breaks ties between equal timestamps.
-    pub by: u16,
+    pub coordinator: u16,
 }
 
 /// A value with its version.
@@ -74,7 +74,7 @@ impl ReplicaStore {
 
     /// Returns whether `versioned` would be stored: it is newer than the current value, or the key
     /// is new and the store is not full.
-    pub fn is_news(&self, key: u64, versioned: &VersionedValue) -> bool {
+    pub fn is_newer(&self, key: u64, versioned: &VersionedValue) -> bool {
         match self.values.get(&key) {
             Some(stored) => versioned.version > stored.version,
             None => self.values.len() < KEYS_MAX,
@@ -83,8 +83,8 @@ impl ReplicaStore {
 
     /// Stores `versioned` if it is newer than the current value, and records its request ID either
     /// way.
-    pub fn keep(&mut self, key: u64, versioned: VersionedValue) {
-        if self.is_news(key, &versioned) {
+    pub fn store_if_newer(&mut self, key: u64, versioned: VersionedValue) {
+        if self.is_newer(key, &versioned) {
             self.values.insert(key, versioned);
         }
         if self.version_of(versioned.call).is_some() {
@@ -126,8 +126,8 @@ impl VersionedValue {
     }
 
     /// Returns this versioned value of `key` in the form that trace events record.
-    pub const fn held(&self, key: u64) -> StoredVersion {
-        let version = (self.version.stamp, Address::Node(self.version.by));
+    pub const fn stored_version(&self, key: u64) -> StoredVersion {
+        let version = (self.version.stamp, Address::Node(self.version.coordinator));
         StoredVersion { key, version, value: self.value }
     }
 }

@@ -91,7 +91,7 @@ impl<'a> Request<'a> {
     /// Returns the client's request that is delivered in `record`, if any.
     fn arriving_in(record: &'a Record) -> Option<Request<'a>> {
         let EventKind::Delivered { detail, .. } = &record.what else { return None };
-        Some(Request { arrival: record, op: detail.asks()? })
+        Some(Request { arrival: record, op: detail.requested_op()? })
     }
 
     /// Lists the coordinator, and the replicas whose replies counted towards its quorum before the
@@ -179,7 +179,7 @@ impl Progress {
         arrival: &'a Record,
     ) -> Option<Progress> {
         let EventKind::Delivered { from: client, detail } = &arrival.what else { return None };
-        let op = detail.asks()?;
+        let op = detail.requested_op()?;
         let kind = match op {
             Op::Write { .. } => QuorumKind::write(store),
             Op::Read { .. } => QuorumKind::read(store),
@@ -224,7 +224,7 @@ fn sent_values(moment: &Moment<'_>) -> impl Iterator<Item = SentValue> {
     moment.recent_records().filter_map(|record| match &record.what {
         EventKind::Sent { detail, .. } if has_kind(detail, &PUT) => {
             let [_key, value, stamp, coordinator] = detail.values;
-            Some(SentValue { value, version: Version { stamp, by: coordinator as u16 } })
+            Some(SentValue { value, version: Version { stamp, coordinator: coordinator as u16 } })
         }
         _ => None,
     })

@@ -101,11 +101,11 @@ fn requests_without_a_quorum_time_out_unless_sloppy() {
         let mut cluster = TestCluster::new(3, QuorumSpec { sloppy, ..QuorumSpec::default() });
         cluster.isolated = vec![2, 3];
         assert_eq!(cluster.call(1, call(1, 1), write(10)), None);
-        cluster.step(1, Event::Timeout(Timer::Patience(call(1, 1))));
+        cluster.step(1, Event::Timeout(Timer::QuorumTimeout(call(1, 1))));
         let response = cluster.responses.first().map(|(_, outcome)| *outcome);
         assert_eq!(response, sloppy.then_some(Outcome::Written));
         assert_eq!(cluster.call(1, call(2, 1), READ), None);
-        cluster.step(1, Event::Timeout(Timer::Patience(call(2, 1))));
+        cluster.step(1, Event::Timeout(Timer::QuorumTimeout(call(2, 1))));
         let response = cluster.responses.first().map(|(_, outcome)| *outcome);
         assert_eq!(response, sloppy.then_some(Outcome::Read(Some(10))));
     }
@@ -123,7 +123,7 @@ fn clock_that_is_ahead_loses_later_writes() {
 #[test]
 fn version_query_orders_writes_despite_clock_skew() {
     for stamps in [TimestampSource::Clock, TimestampSource::Counter] {
-        let spec = QuorumSpec { ask_first: true, stamps, ..QuorumSpec::default() };
+        let spec = QuorumSpec { version_query: true, stamps, ..QuorumSpec::default() };
         let mut cluster = TestCluster::new(3, spec);
         cluster.clocks[0] = 9_000_000;
         cluster.call(1, call(1, 1), write(10));
@@ -136,8 +136,8 @@ fn version_query_orders_writes_despite_clock_skew() {
 /// on the replicas. The two writes must still be given different versions.
 #[test]
 fn concurrent_writes_on_one_node_get_distinct_versions() {
-    for ask_first in [true, false] {
-        let spec = QuorumSpec { ask_first, ..QuorumSpec::default() };
+    for version_query in [true, false] {
+        let spec = QuorumSpec { version_query, ..QuorumSpec::default() };
         let mut cluster = TestCluster::new(3, spec);
         cluster.clocks[0] = 9_000_000;
         cluster.call(1, call(1, 1), write(10));
@@ -145,10 +145,14 @@ fn concurrent_writes_on_one_node_get_distinct_versions() {
         cluster.step(2, Event::Request { call: call(3, 1), op: write(30) });
         cluster.settle();
         let mut versions = cluster.states[1].store().from(0);
-        let newest = versions.next().map(|(_, versioned)| versioned.version.by);
-        assert_eq!(newest, Some(if ask_first { 2 } else { 1 }));
+        let newest = versions.next().map(|(_, versioned)| versioned.version.coordinator);
+        assert_eq!(newest, Some(if version_query { 2 } else { 1 }));
         let held = [1, 2, 3].map(|node| cluster.value(node, 1));
-        assert_eq!(held, [Some(if ask_first { 30 } else { 10 }); 3], "ask first: {ask_first}");
+        assert_eq!(
+            held,
+            [Some(if version_query { 30 } else { 10 }); 3],
+            "ask first: {version_query}"
+        );
     }
     let mut cluster = TestCluster::new(3, QuorumSpec::default());
     cluster.step(2, Event::Request { call: call(2, 1), op: write(20) });
@@ -179,7 +183,8 @@ fn counter_exceeds_only_the_versions_its_node_has_seen() {
 
 #[test]
 fn write_retried_on_another_node_keeps_its_version() {
-    let spec = |idempotency| QuorumSpec { ask_first: true, idempotency, ..QuorumSpec::default() };
+    let spec =
+        |idempotency| QuorumSpec { version_query: true, idempotency, ..QuorumSpec::default() };
     for once in [true, false] {
         let mut cluster = TestCluster::new(3, spec(once));
         cluster.call(1, call(1, 1), write(10));
@@ -230,7 +235,7 @@ fn anti_entropy_covers_many_keys_over_several_rounds() {
 #[test]
 fn read_waits_for_write_back() {
     let mut cluster =
-        TestCluster::new(3, QuorumSpec { wait_for_repair: true, ..QuorumSpec::default() });
+        TestCluster::new(3, QuorumSpec { read_write_back: true, ..QuorumSpec::default() });
     // Isolate n2 and n3, so that the write is stored only on its coordinator, n1.
     cluster.isolated = vec![2, 3];
     cluster.call(1, call(1, 1), write(10));

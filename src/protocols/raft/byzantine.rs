@@ -15,7 +15,7 @@ use crate::sim::{Flip, LieKind};
 /// `lie_kind` do not apply to this message type.
 pub(super) fn forge(state: &State, msg: &Message, lie_kind: LieKind) -> Option<Message> {
     match lie_kind {
-        LieKind::Contrary => forge_inverted(msg),
+        LieKind::Opposite => forge_inverted(msg),
         LieKind::Value => forge_value(msg),
         LieKind::Denial => forge_denial(state, msg),
     }
@@ -25,8 +25,8 @@ pub(super) fn forge(state: &State, msg: &Message, lie_kind: LieKind) -> Option<M
 fn forge_inverted(msg: &Message) -> Option<Message> {
     Some(match msg {
         Message::Vote { term, granted } => Message::Vote { term: *term, granted: !granted },
-        Message::PreVoteReply { term, asked, granted } => {
-            Message::PreVoteReply { term: *term, asked: *asked, granted: !granted }
+        Message::PreVoteReply { term, proposed_term, granted } => {
+            Message::PreVoteReply { term: *term, proposed_term: *proposed_term, granted: !granted }
         }
         Message::AppendReply { term, round, check } => {
             let check = match *check {
@@ -58,8 +58,8 @@ fn forge_value(msg: &Message) -> Option<Message> {
 fn forge_denial(state: &State, msg: &Message) -> Option<Message> {
     Some(match msg {
         Message::Vote { term, granted: false } => Message::Vote { term: *term, granted: true },
-        Message::PreVoteReply { term, asked, granted: false } => {
-            Message::PreVoteReply { term: *term, asked: *asked, granted: true }
+        Message::PreVoteReply { term, proposed_term, granted: false } => {
+            Message::PreVoteReply { term: *term, proposed_term: *proposed_term, granted: true }
         }
         Message::RequestVote { term, .. } => {
             let log = LogEnd { term: *term, index: state.log.last_index() };

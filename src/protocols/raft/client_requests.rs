@@ -47,7 +47,7 @@ impl Step<'_> {
             return;
         }
 
-        let command = Command { call, op, once: deduplicates };
+        let command = Command { call, op, is_idempotent: deduplicates };
         let log = &self.state.log;
         self.out
             .react(append_reaction(command, log.last_index() + 1, |index| log.get(index)?.command));

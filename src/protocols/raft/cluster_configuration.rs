@@ -6,8 +6,6 @@
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-#[doc(hidden)]
-pub use crate::compat::types::protocols_raft_membership::*;
 use crate::protocols::InvalidSetting;
 use crate::protocols::common::vote_set::majority;
 use crate::sim::rng::mix;
@@ -35,13 +33,8 @@ impl Group {
 
     /// Returns the set difference: the nodes that are not in `other`.
     #[must_use]
-    pub const fn but(self, other: Group) -> Group {
+    pub const fn difference(self, other: Group) -> Group {
         Group(self.0 & !other.0)
-    }
-
-    /// Returns the nodes that are not in `other`.
-    pub(super) const fn difference(self, other: Group) -> Group {
-        self.but(other)
     }
 
     /// Returns the set with `node` added.
@@ -93,15 +86,15 @@ impl FromIterator<u16> for Group {
 pub struct Members {
     /// The voting members. During a joint-consensus change, these are the members from before the
     /// change.
-    pub now: Group,
+    pub current: Group,
     /// The new members during joint consensus, and empty otherwise.
     pub next: Group,
 }
 
 impl Members {
     /// Creates a non-joint configuration.
-    pub const fn only(now: Group) -> Members {
-        Members { now, next: Group(0) }
+    pub const fn only(current: Group) -> Members {
+        Members { current, next: Group(0) }
     }
 
     /// Returns whether this is a joint configuration.
@@ -111,7 +104,7 @@ impl Members {
 
     /// Returns all voting members, old and new.
     pub const fn all(self) -> Group {
-        self.now.and(self.next)
+        self.current.and(self.next)
     }
 
     /// Returns whether the members that satisfy `predicate` form a majority (of both the old and
@@ -121,7 +114,7 @@ impl Members {
             let yes = group.iter().filter(|node| predicate(*node)).count();
             yes >= usize::from(group.majority())
         };
-        agrees(self.now) && (!self.is_joint() || agrees(self.next))
+        agrees(self.current) && (!self.is_joint() || agrees(self.next))
     }
 
     /// Returns the highest value, such as a match index, that a majority of the members has
@@ -130,13 +123,13 @@ impl Members {
     pub fn reached(self, numbers: &[u64]) -> u64 {
         let reached = |group: Group| {
             let known = group.iter().filter_map(|node| numbers.get(usize::from(node) - 1));
-            let mut known: SmallVec<[u64; 16]> = known.copied().collect();
+            let mut known: SmallVec<u64, 16> = known.copied().collect();
             // In descending order, a majority has reached the value at rank `majority`: with 9, 7,
             // 5, 3 and 1, three of five nodes have reached 5.
             known.sort_unstable_by(|a, b| b.cmp(a));
             known.get(usize::from(group.majority()) - 1).copied().unwrap_or(0)
         };
-        let now = reached(self.now);
+        let now = reached(self.current);
         if self.is_joint() { now.min(reached(self.next)) } else { now }
     }
 
@@ -144,17 +137,17 @@ impl Members {
     /// apart. The hash is never 0, because those checks use 0 for a log entry that holds no
     /// configuration.
     pub const fn content(self) -> u64 {
-        mix(self.now.0 ^ mix(self.next.0)) | 1
+        mix(self.current.0 ^ mix(self.next.0)) | 1
     }
 
     /// Formats the member list for display, such as `n1, n2; changing to n1, n2, n3`.
-    pub fn in_words(self) -> String {
-        if self.now.is_empty() {
+    pub fn describe(self) -> String {
+        if self.current.is_empty() {
             "none known".to_owned()
         } else if self.is_joint() {
-            format!("{}; changing to {}", self.now.names(), self.next.names())
+            format!("{}; changing to {}", self.current.names(), self.next.names())
         } else {
-            self.now.names()
+            self.current.names()
         }
     }
 }
@@ -271,7 +264,7 @@ mod tests {
     fn majorities_overlap_after_one_change_but_not_always_after_two() {
         for now in groups(5) {
             for next in groups(5) {
-                let differing = now.but(next).len() + next.but(now).len();
+                let differing = now.difference(next).len() + next.difference(now).len();
                 let parts = have_disjoint_majorities(Members::only(now), Members::only(next));
                 assert!(differing > 1 || !parts, "{now:?} {next:?}");
             }
@@ -284,10 +277,10 @@ mod tests {
 
     #[test]
     fn joint_majority_overlaps_both_configurations() {
-        for now in groups(5) {
+        for current in groups(5) {
             for next in groups(5) {
-                let joint = Members { now, next };
-                assert!(!have_disjoint_majorities(joint, Members::only(now)), "{joint:?}");
+                let joint = Members { current, next };
+                assert!(!have_disjoint_majorities(joint, Members::only(current)), "{joint:?}");
                 assert!(!have_disjoint_majorities(joint, Members::only(next)), "{joint:?}");
             }
         }
@@ -296,7 +289,7 @@ mod tests {
     #[test]
     fn reached_returns_the_highest_value_on_a_majority() {
         let numbers = [9, 7, 5, 3, 1];
-        let of = |now, next| Members { now: Group(now), next: Group(next) }.reached(&numbers);
+        let of = |now, next| Members { current: Group(now), next: Group(next) }.reached(&numbers);
         assert_eq!([of(0b111, 0), of(0b1_1111, 0), of(0b11, 0), of(0, 0)], [7, 5, 7, 0]);
         assert_eq!(of(0b111, 0b1_1001), 3, "the slower of both lists");
     }

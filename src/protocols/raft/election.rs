@@ -37,7 +37,7 @@ impl Step<'_> {
             // vote requests (see `ignores_candidates`), because a candidate with a newer
             // configuration may need its vote. Mark the timeout instead of relying on the clock:
             // after a backward clock step, the last heartbeat can look recent for hours.
-            self.state.heard_at = TIMED_OUT;
+            self.state.last_leader_contact = TIMED_OUT;
             return;
         }
         if self.state.role != Role::Follower {
@@ -112,7 +112,7 @@ impl Step<'_> {
         self.send_to_voters(&request);
         self.record_vote(me);
         // Without `sync_first`, the node counts its own vote without waiting for the disk.
-        if !self.raft.spec.sync_first {
+        if !self.raft.spec.fsync_before_acknowledging {
             self.on_vote_reply(me, self.state.term, true);
         }
     }
@@ -122,7 +122,7 @@ impl Step<'_> {
     fn record_vote(&mut self, candidate: u16) {
         let note =
             ProtocolEvent::Voted { epoch: self.state.term, candidate: Address::Node(candidate) };
-        if !self.raft.spec.sync_first {
+        if !self.raft.spec.fsync_before_acknowledging {
             return self.out.note(note);
         }
         let write_id = self.save().expect("the ballot has just changed");
@@ -148,7 +148,7 @@ impl Step<'_> {
             true
         };
         let term = self.state.term;
-        self.reply(from, Message::PreVoteReply { term, asked: proposed_term, granted });
+        self.reply(from, Message::PreVoteReply { term, proposed_term, granted });
     }
 
     /// Handles a `PreVoteReply` (Raft dissertation §9.6).
@@ -277,7 +277,7 @@ impl Step<'_> {
         if former_role == Role::Leader {
             self.out.disarm(Timer::Heartbeat);
             self.out.disarm(Timer::CheckQuorum);
-            self.state.checking = false;
+            self.state.is_check_quorum_armed = false;
             self.arm_election();
             self.state.peers = Vec::new();
         }
@@ -288,11 +288,11 @@ impl Step<'_> {
     /// Steps down unless a majority has responded since the last check (Raft dissertation §6.2). A
     /// leader without a quorum cannot commit.
     pub(super) fn check_quorum(&mut self) {
-        self.state.checking = false;
+        self.state.is_check_quorum_armed = false;
         if self.state.role != Role::Leader || !self.raft.spec.check_quorum {
             return;
         }
-        if !self.has_majority(true, |peer| peer.heard) {
+        if !self.has_majority(true, |peer| peer.is_recently_active) {
             let me = Address::Node(self.state.me);
             self.report_containment("check quorum", me);
             self.out.decide(DecisionKind::LosesQuorum);
@@ -300,7 +300,7 @@ impl Step<'_> {
             return;
         }
         for peer in &mut self.state.peers {
-            peer.heard = false;
+            peer.is_recently_active = false;
         }
         self.arm_check_quorum();
     }
@@ -308,21 +308,21 @@ impl Step<'_> {
     /// Arms the `CheckQuorum` timer if it is enabled and not yet armed. Its period is the minimum
     /// election timeout, after which a follower may start an election.
     pub(super) fn arm_check_quorum(&mut self) {
-        if self.raft.spec.check_quorum && !self.state.checking {
+        if self.raft.spec.check_quorum && !self.state.is_check_quorum_armed {
             let wait = self.min_election_timeout();
             self.out.arm(Timer::CheckQuorum, wait..=wait);
-            self.state.checking = true;
+            self.state.is_check_quorum_armed = true;
         }
     }
 
     /// Returns whether this node is the leader, or has heard from it within the minimum election
     /// timeout.
     fn has_recent_leader(&self) -> bool {
-        let silence: Span = self.out.now().since(self.state.heard_at);
+        let silence: Span = self.out.now().since(self.state.last_leader_contact);
         if self.state.role == Role::Leader {
             return true;
         }
-        if self.state.heard_at == TIMED_OUT {
+        if self.state.last_leader_contact == TIMED_OUT {
             return false;
         }
         self.state.leader.is_some() && silence < self.min_election_timeout()

@@ -98,8 +98,8 @@ impl<'a> Step<'a> {
         }
         match msg {
             Message::PreVote { term, log } => self.on_pre_vote(node, term, log),
-            Message::PreVoteReply { asked, granted, .. } => {
-                self.on_pre_vote_reply(node, asked, granted);
+            Message::PreVoteReply { proposed_term, granted, .. } => {
+                self.on_pre_vote_reply(node, proposed_term, granted);
             }
             Message::RequestVote { term, log } => self.on_request_vote(node, term, log),
             Message::Vote { term, granted } => self.on_vote_reply(node, term, granted),
@@ -168,7 +168,7 @@ impl<'a> Step<'a> {
     /// Returns the highest value, such as a log index or heartbeat round, that a majority has
     /// reached. `own` is the leader's value, and `value_of` returns a follower's.
     pub fn majority_value(&self, own: u64, value_of: impl Fn(&Peer) -> u64) -> u64 {
-        let mut values: SmallVec<[u64; 16]> = self.state.peers.iter().map(value_of).collect();
+        let mut values: SmallVec<u64, 16> = self.state.peers.iter().map(value_of).collect();
         values[usize::from(self.state.me) - 1] = own;
         if let Some(members) = self.members() {
             return members.reached(&values);
@@ -192,7 +192,7 @@ impl<'a> Step<'a> {
     /// Sends a reply once the pending state changes are durable. With `sync_first` off, sends the
     /// reply immediately, so a crash can lose a vote or entry that the reply acknowledged.
     pub fn reply(&mut self, to: u16, msg: Message) {
-        if self.raft.spec.sync_first {
+        if self.raft.spec.fsync_before_acknowledging {
             self.save();
         }
         self.send(to, msg);
@@ -209,11 +209,12 @@ impl<'a> Step<'a> {
     }
 
     fn write_to_disk(&mut self, log_changed: bool) -> WriteId {
-        let keep = self.truncated_after.take();
+        let truncate_after = self.truncated_after.take();
         let entries = std::mem::take(&mut self.unsaved_entries);
         let vote = self.state.vote.map(Address::Node);
         self.term_or_vote_changed = false;
-        let write_id = self.out.save(Delta { term: self.state.term, vote, keep, entries });
+        let write_id =
+            self.out.save(Delta { term: self.state.term, vote, truncate_after, entries });
         if log_changed {
             self.state.saves.push_back((write_id, self.state.log.last_index()));
         }

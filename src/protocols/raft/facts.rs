@@ -143,7 +143,7 @@ fn describe_append(facts: &mut MessageFacts, cause: Option<&MessageSummary>) {
         return;
     }
     // Count acks towards a quorum only if a client's request caused the append.
-    let is_for_client = cause.is_some_and(|cause| cause.asks().is_some());
+    let is_for_client = cause.is_some_and(|cause| cause.requested_op().is_some());
     facts.tally = is_for_client.then_some(Tally::Request(Phase::Store));
     facts.payload = Some(Payload::Cause);
 }

@@ -52,13 +52,7 @@ impl Entries {
         Entries { entries: Some(Arc::new([entry])), configurations: None }
     }
 
-    /// Creates a batch that holds one membership configuration entry with the given log index and
-    /// term.
-    pub fn list(index: u64, term: u64, members: Members) -> Entries {
-        Entries::configuration(index, term, members)
-    }
-
-    /// The crate's own name for [`Entries::list`], whose released name cannot change.
+    /// The crate's own name for [`Entries::configuration`], whose released name cannot change.
     pub(super) fn configuration(index: u64, term: u64, members: Members) -> Entries {
         let configurations: Arc<[_]> = Arc::new([(index, members)]);
         Entries { configurations: Some(configurations), ..Entries::one(Entry::no_op(term)) }
@@ -155,12 +149,7 @@ impl Log {
         }
     }
 
-    /// Returns the latest membership configuration in the log, and its log index.
-    pub fn newest_list(&self) -> Option<(u64, Members)> {
-        self.latest_configuration()
-    }
-
-    /// The crate's own name for [`Log::newest_list`], whose released name cannot change.
+    /// The crate's own name for [`Log::latest_configuration`], whose released name cannot change.
     pub(super) fn latest_configuration(&self) -> Option<(u64, Members)> {
         self.configurations.last().copied()
     }

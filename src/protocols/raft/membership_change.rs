@@ -177,15 +177,14 @@ impl Step<'_> {
         if members.is_joint() {
             return Some(Members::only(members.next));
         }
-        let current = members.now;
+        let current = members.current;
         let wanted = self.raft.spec.members.wanted();
         let joining = wanted.difference(current);
         let leaving = current.difference(wanted);
 
         if self.raft.spec.joint_consensus {
             let are_ready = joining.iter().all(|node| self.has_caught_up(node));
-            return (wanted != current && are_ready)
-                .then_some(Members { now: current, next: wanted });
+            return (wanted != current && are_ready).then_some(Members { current, next: wanted });
         }
         // Without joint consensus, change one node at a time. Add all new nodes before removing
         // any.

@@ -33,7 +33,7 @@ pub enum Message {
         /// The responder's current term.
         term: u64,
         /// The term that the `PreVote` request proposed.
-        asked: u64,
+        proposed_term: u64,
         /// Whether the responder would grant its vote.
         granted: bool,
     },
@@ -121,9 +121,10 @@ impl Message {
             Message::PreVote { term, log } => {
                 MessageSummary::new(&PRE_VOTE, [*term, log.term, log.index, 0])
             }
-            Message::PreVoteReply { term, asked, granted } => {
-                MessageSummary::new(&PRE_VOTE_REPLY, [*term, *asked, u64::from(*granted), 0])
-            }
+            Message::PreVoteReply { term, proposed_term, granted } => MessageSummary::new(
+                &PRE_VOTE_REPLY,
+                [*term, *proposed_term, u64::from(*granted), 0],
+            ),
             Message::RequestVote { term, log } => {
                 MessageSummary::new(&REQUEST_VOTE, [*term, log.term, log.index, 0])
             }

@@ -109,7 +109,7 @@
 //!
 //! Votes and acks must survive a crash, so the term, vote and log are written to disk before a
 //! reply is sent (figure 2). A classic bug is to reply first and persist afterwards. Turning
-//! `sync_first` off reproduces it.
+//! `fsync_before_acknowledging` off reproduces it.
 
 mod byzantine;
 mod client_requests;
@@ -138,8 +138,6 @@ use serde::{Deserialize, Serialize};
 pub use state::{Delta, Peer, Stable, State, WaitingRead};
 
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
-#[doc(hidden)]
-pub use crate::compat::modules::protocols_raft::*;
 use crate::sim::time::SpanRange;
 use crate::sim::{
     Address, ByzantineSigner, Event, Flip, MessageSummary, NodeStatus, Outbox, Protocol,
@@ -185,8 +183,8 @@ pub struct RaftSpec {
     pub idempotency: bool,
     /// Whether votes and acks wait for fsync (figure 2). Without this, a crash can lose a vote or
     /// entry that was already acknowledged.
-    #[serde(alias = "fsync_before_acknowledging")]
-    pub sync_first: bool,
+    #[serde(alias = "sync_first")]
+    pub fsync_before_acknowledging: bool,
     /// Scheduled membership changes, as (start time, members) pairs: `[("0s", ["n1", "n2"]), ("5s",
     /// ["n1", "n2", "n3"])]`. If empty, all nodes are permanent members.
     #[serde(skip_serializing_if = "MembershipSchedule::is_empty")]
@@ -226,14 +224,14 @@ const fn is_off(switch: &bool) -> bool {
 /// without faults, and `lies` what a Byzantine node sends. `judged` lists the checked properties.
 pub static ENTRY: Listed = Listed {
     name: "raft",
-    also: &[],
+    aliases: &[],
     title: "a log replicated to a majority, with an elected leader",
-    bears: "crashes, omissions, delays and partitions, as long as a majority is up and connected",
-    breaks: "a voter that is Byzantine or loses its vote can elect two leaders; wiped disks lose \
+    tolerates: "crashes, omissions, delays and partitions, as long as a majority is up and connected",
+    fails_under: "a voter that is Byzantine or loses its vote can elect two leaders; wiped disks lose \
              committed entries; partial and asymmetric partitions can prevent a stable leader",
-    ordinary: "Every node starts as a follower. The first whose election timer expires becomes a \
+    introduction: "Every node starts as a follower. The first whose election timer expires becomes a \
                candidate and requests votes.",
-    words: Terminology {
+    terminology: Terminology {
         epoch: "term",
         length: "log",
         decided: "committed",
@@ -243,12 +241,12 @@ pub static ENTRY: Listed = Listed {
     },
     source: "Ongaro and Ousterhout, USENIX ATC 2014; Ongaro's dissertation, Stanford 2014",
     nodes: 1..=1_000,
-    lies: [
+    byzantine_behaviours: [
         "inverted votes and acks",
         "as leader, a different value from the one that the client wrote",
         "a second vote in one term, a falsely up-to-date log, acks for entries that it discarded",
     ],
-    judged: &[
+    properties: &[
         "false suspicion",
         "two leaders",
         "no leader",
@@ -348,7 +346,7 @@ impl Default for RaftSpec {
             check_quorum: false,
             read_index: true,
             idempotency: true,
-            sync_first: true,
+            fsync_before_acknowledging: true,
             members: MembershipSchedule::default(),
             joint_consensus: false,
             commit_before_change: true,
@@ -442,8 +440,8 @@ impl Protocol for Raft {
     }
 
     /// Returns whether a node may send a message before its earlier disk writes are durable.
-    fn speaks_first(&self) -> bool {
-        !self.spec.sync_first
+    fn sends_before_fsync(&self) -> bool {
+        !self.spec.fsync_before_acknowledging
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
@@ -494,7 +492,7 @@ impl Protocol for Raft {
             ("check_quorum", &mut spec.check_quorum),
             ("read_index", &mut spec.read_index),
             ("idempotency", &mut spec.idempotency),
-            ("sync_first", &mut spec.sync_first),
+            ("sync_first", &mut spec.fsync_before_acknowledging),
         ];
         if !spec.members.is_empty() {
             switches.push(("joint_consensus", &mut spec.joint_consensus));

@@ -42,7 +42,7 @@ impl Step<'_> {
         self.replicate(&mut CachedBatch { first_index, entries });
         self.save();
         // Without `sync_first`, the leader counts its own copy without waiting for the disk.
-        if !self.raft.spec.sync_first {
+        if !self.raft.spec.fsync_before_acknowledging {
             self.advance_commit();
         }
     }
@@ -128,7 +128,7 @@ impl Step<'_> {
     /// Handles an `AppendReply` (§5.3).
     pub(super) fn on_append_reply(&mut self, node: u16, round: u64, check: Check) {
         let peer = self.state.peer_mut(node);
-        peer.heard = true;
+        peer.is_recently_active = true;
         peer.has_replied = true;
         peer.unanswered = peer.unanswered.saturating_sub(1);
         let is_new_round = round > peer.round;
@@ -206,8 +206,11 @@ impl Step<'_> {
         if self.state.role != Role::Leader {
             return;
         }
-        let own_index =
-            if self.raft.spec.sync_first { self.state.synced } else { self.state.log.last_index() };
+        let own_index = if self.raft.spec.fsync_before_acknowledging {
+            self.state.synced
+        } else {
+            self.state.log.last_index()
+        };
         // Fast path: return if no majority has entries beyond the commit index. That is the usual
         // case, and testing for it is cheaper than calling `majority_value` below.
         let commit = self.state.commit;
@@ -266,7 +269,7 @@ impl Step<'_> {
             return self.out.ignore(Reason::Conflicts);
         }
         self.become_follower(self.state.term, Some(from));
-        self.state.heard_at = self.out.now();
+        self.state.last_leader_contact = self.out.now();
         self.arm_election();
         let check = self.check_and_append(from, previous_index, previous_term, &entries);
         if let Check::Matched { index } = check {

@@ -43,7 +43,7 @@ pub struct Delta {
     /// The candidate that the node voted for in `term`, if any.
     pub vote: Option<Address>,
     /// If set, log entries after this index are removed before `entries` is appended.
-    pub keep: Option<u64>,
+    pub truncate_after: Option<u64>,
     /// Entries to append, after any truncation.
     pub entries: Entries,
 }
@@ -53,7 +53,7 @@ impl Delta {
     pub fn persist(&self, stable: &mut Stable) {
         stable.term = self.term;
         stable.vote = self.vote;
-        if let Some(last) = self.keep {
+        if let Some(last) = self.truncate_after {
             stable.log.truncate(last);
         }
         stable.log.extend(&self.entries);
@@ -77,7 +77,7 @@ pub struct Peer {
     /// while it does.
     pub probing: bool,
     /// Whether the follower has responded since the last quorum check.
-    pub heard: bool,
+    pub is_recently_active: bool,
     /// Whether the node has replied since the last heartbeat. Only membership changes reset this.
     pub(super) has_replied: bool,
 }
@@ -117,7 +117,7 @@ pub struct State {
     pub role: Role,
     /// The role last reported to the trace. It equals `role`, except that a follower outside the
     /// voting membership is reported as `Listener`.
-    pub said: Role,
+    pub reported_role: Role,
     /// The commit index. Entries are applied as soon as they commit, so this is also the paper's
     /// `lastApplied`.
     pub commit: u64,
@@ -127,13 +127,13 @@ pub struct State {
     pub leader: Option<u16>,
     /// Time of the last message from the current leader, on the local clock. A non-voter discards
     /// it when its election timer expires.
-    pub heard_at: Instant,
+    pub last_leader_contact: Instant,
     /// Former leaders that this node suspects: its election timer expired while they led, and it
     /// has not heard from them since.
     pub suspected: BTreeSet<Address>,
 
     /// Trace events for this node's votes, held back until each vote is durable.
-    pub unsaid: DeferredEvents,
+    pub deferred_events: DeferredEvents,
 
     // Candidate state.
     /// Nodes that granted their vote or pre-vote.
@@ -153,7 +153,7 @@ pub struct State {
     /// Pending reads, oldest first.
     pub reads: VecDeque<WaitingRead>,
     /// Whether the `CheckQuorum` timer is armed.
-    pub checking: bool,
+    pub is_check_quorum_armed: bool,
     /// Whether the leader can stop replicating to the nodes that the latest membership change
     /// removed. This is set once the change is committed and those nodes have been sent a last
     /// heartbeat.
@@ -171,20 +171,20 @@ impl State {
             log: stable.log,
             saves: VecDeque::new(),
             role: Role::Follower,
-            said: Role::Follower,
+            reported_role: Role::Follower,
             commit: 0,
             store: Store::default(),
             leader: None,
-            heard_at: Instant::ZERO,
+            last_leader_contact: Instant::ZERO,
             suspected: BTreeSet::new(),
-            unsaid: DeferredEvents::default(),
+            deferred_events: DeferredEvents::default(),
             voters: Voters::default(),
             own_vote: WriteId::default(),
             peers: Vec::new(),
             term_start: 0,
             round: 0,
             reads: VecDeque::new(),
-            checking: false,
+            is_check_quorum_armed: false,
             settled: true,
         }
     }
@@ -210,11 +210,11 @@ impl State {
 
     /// Returns the role that was last reported to the trace.
     pub(super) const fn reported_role(&self) -> Role {
-        self.said
+        self.reported_role
     }
 
     pub(super) const fn set_reported_role(&mut self, role: Role) {
-        self.said = role;
+        self.reported_role = role;
     }
 
     /// Returns whether the leader still replicates to the nodes that the latest membership change
@@ -229,7 +229,7 @@ impl State {
 
     /// Returns the events of this node's votes, which are reported once each vote is durable.
     pub(super) const fn deferred_votes(&mut self) -> &mut DeferredEvents {
-        &mut self.unsaid
+        &mut self.deferred_events
     }
 
     /// Returns the first invariant that this state violates.

@@ -40,15 +40,16 @@ impl Raft {
             ("waiting for", self.describe_wait(state)),
         ];
         if let Some(members) = self.members(state) {
-            lines.push(("members", members.in_words()));
+            lines.push(("members", members.describe()));
             if let Some(status) = non_member_status(self, state) {
                 lines.push(("membership", status.to_owned()));
             }
         }
         match state.role {
             Role::PreCandidate | Role::Candidate => {
-                let quorum =
-                    majority(self.members(state).map_or(self.nodes, |members| members.now.len()));
+                let quorum = majority(
+                    self.members(state).map_or(self.nodes, |members| members.current.len()),
+                );
                 lines.push(("votes", format!("{} of {quorum} needed", state.voters.count())));
             }
             Role::Leader => self.leader_rows(state, &mut lines),
@@ -100,7 +101,7 @@ fn log_row(slot: u64, entry: &Entry, state: &State) -> LogRow {
     let configuration = state.log.configuration_at(slot);
     let text = match entry.command.map(|command| command.op) {
         None => match configuration {
-            Some(members) => format!("members: {}", members.in_words()),
+            Some(members) => format!("members: {}", members.describe()),
             None => "no-op".to_owned(),
         },
         Some(Op::Read { key }) => format!("read k{key}"),

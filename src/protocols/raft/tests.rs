@@ -263,13 +263,13 @@ fn node_restarts_with_its_term_vote_and_log() {
 #[test]
 fn check_quorum_can_be_toggled_on_a_running_leader() {
     let mut node = Node::leading(3, RaftSpec::default(), &Stable::default());
-    assert!(!node.state.checking);
+    assert!(!node.state.is_check_quorum_armed);
     assert!(node.raft.set("check_quorum", true));
     node.step(Event::Timeout(Timer::Heartbeat));
     assert!(node.armed(Timer::CheckQuorum));
     assert!(node.raft.set("check_quorum", false));
     node.step(Event::Timeout(Timer::CheckQuorum));
-    assert_eq!((node.state.role, node.state.checking), (Role::Leader, false));
+    assert_eq!((node.state.role, node.state.is_check_quorum_armed), (Role::Leader, false));
     assert!(node.raft.set("check_quorum", true));
     node.step(Event::Timeout(Timer::Heartbeat));
     node.step(Event::Timeout(Timer::CheckQuorum));
@@ -376,7 +376,7 @@ fn a_change_waits_for_a_commit_of_the_leaders_own_term() {
 fn truncating_a_configuration_restores_the_previous_one() {
     let mut node = Node::start(5, lists(&[&[1, 2]]), &Stable::default());
     let all = Members::only((1..=3).collect());
-    let entries = Entries::list(1, 1, all);
+    let entries = Entries::configuration(1, 1, all);
     let (term, commit, round) = (1, 0, 1);
     let msg = Message::AppendEntries {
         term,

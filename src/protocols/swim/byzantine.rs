@@ -34,13 +34,13 @@ pub(super) fn forge(
     let me = signer.me().node()?;
     let (accused, claim) = match signer.lie_kind() {
         LieKind::Denial => {
-            forged.news.retain(|update| update.claim.health == Health::Alive);
+            forged.updates.retain(|update| update.claim.health == Health::Alive);
             return (forged != *msg).then_some(forged);
         }
         LieKind::Value => {
             (next_member(me), Claim { incarnation: IRREFUTABLE_INCARNATION, health: Health::Dead })
         }
-        LieKind::Contrary => {
+        LieKind::Opposite => {
             let accused = next_member(to.node()?);
             let incarnation = state.member(accused).claim.incarnation;
             (accused, Claim { incarnation, health: Health::Suspect })
@@ -58,9 +58,9 @@ pub(super) fn forge(
         .or_else(|| state.member(accused).signature());
     // Put the forged update first, in place of any real one about the accused, and stay within the
     // size limit of a message.
-    forged.news.retain(|update| update.of != accused);
-    forged.news.truncate(NEWS_MAX - 1);
-    forged.news.insert(0, MembershipUpdate { of: accused, claim, seal: signature });
+    forged.updates.retain(|update| update.of != accused);
+    forged.updates.truncate(NEWS_MAX - 1);
+    forged.updates.insert(0, MembershipUpdate { of: accused, claim, signature });
     Some(forged)
 }
 
@@ -81,8 +81,8 @@ pub(super) fn flip_bit(what: Flip<'_, Swim>, bit: u64) -> bool {
         }
         Flip::Stable(stable) => stable.incarnation ^= mask,
         Flip::Msg(msg) => {
-            let count = msg.news.len().max(1);
-            let Some(update) = msg.news.get_mut(index % count) else { return false };
+            let count = msg.updates.len().max(1);
+            let Some(update) = msg.updates.get_mut(index % count) else { return false };
             update.claim.incarnation ^= mask;
         }
     }

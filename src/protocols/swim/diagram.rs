@@ -328,7 +328,7 @@ fn describe_suspicions(moment: &Moment<'_>, states: &States<'_>, subject: u16) -
 /// Says what happens to a member that fails a probe.
 fn rule(swim: &Swim) -> String {
     let consequence = if swim.spec.suspicion {
-        let suspicion_periods = swim.patience();
+        let suspicion_periods = swim.suspicion_timeout();
         let timeout = format_duration(Span(swim.spec.period.0 * suspicion_periods));
         format!("is suspected, and declared dead {timeout} later unless it refutes")
     } else {

@@ -68,7 +68,7 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
 /// Lists the status and incarnation in each piggybacked membership update, so that the UI can name
 /// one that a fault has altered.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
-    let updates = &message.downcast_ref::<Message>()?.news;
+    let updates = &message.downcast_ref::<Message>()?.updates;
     Some(Contents::details(updates.iter().flat_map(|update| {
         let health = Name::Health(update.of, super::diagram::health_name(update.claim.health));
         [health, Name::Field("incarn.", update.claim.incarnation)].map(Item::Named)

@@ -36,7 +36,7 @@ impl Step<'_> {
     }
 
     fn on_update_about_peer(&mut self, from: Address, update: &MembershipUpdate) {
-        let MembershipUpdate { of: node, claim, seal: signature } = *update;
+        let MembershipUpdate { of: node, claim, signature } = *update;
         if !self.swim.spec.incarnation_signatures {
             return self.update_member(node, claim, signature);
         }
@@ -90,7 +90,9 @@ impl Step<'_> {
         let claim = Claim { incarnation, health: Health::Alive };
         let signature = Some(self.out.sign(incarnation));
         let old = self.state.member(me);
-        self.state.members.insert(me, Member { claim, seal: signature, over: NO_EXPIRY, ..old });
+        self.state
+            .members
+            .insert(me, Member { claim, signature, suspicion_deadline: NO_EXPIRY, ..old });
         self.queue_gossip(me);
     }
 
@@ -106,7 +108,7 @@ impl Step<'_> {
         let expiry_period = self.add_to_health_index(node, claim.health);
         self.state
             .members
-            .insert(node, Member { claim, seal: signature, over: expiry_period, ..old });
+            .insert(node, Member { claim, signature, suspicion_deadline: expiry_period, ..old });
 
         if claim.health != old.claim.health {
             self.report_health_change(Address::Node(node), old.claim.health, claim.health);
@@ -133,7 +135,7 @@ impl Step<'_> {
         match health {
             Health::Alive => NO_EXPIRY,
             Health::Suspect => {
-                let suspicion_timeout = self.swim.patience();
+                let suspicion_timeout = self.swim.suspicion_timeout();
                 let expiry_period = self.state.period + suspicion_timeout;
                 self.state.suspects.insert((expiry_period, node));
                 expiry_period
@@ -151,7 +153,7 @@ impl Step<'_> {
         self.out.note(match new {
             Health::Alive => ProtocolEvent::Trusts(member),
             Health::Suspect => ProtocolEvent::Suspects(member),
-            Health::Dead => ProtocolEvent::Buries(member),
+            Health::Dead => ProtocolEvent::DeclaredDead(member),
         });
         if old == Health::Suspect && new == Health::Alive && self.swim.spec.suspicion {
             self.refuted_suspects.push(member);
@@ -167,7 +169,7 @@ impl Step<'_> {
             // Remove the member from `suspects` here, because `update_member` below may ignore the
             // update and leave it there. The loop would then never end.
             self.state.suspects.remove(&(expiry_period, node));
-            let Member { claim, seal: signature, .. } = self.state.member(node);
+            let Member { claim, signature, .. } = self.state.member(node);
             self.out.decide(DecisionKind::timeout(Awaited::Refutation, Address::Node(node)));
             self.update_member(node, Claim { health: Health::Dead, ..claim }, signature);
         }
@@ -175,7 +177,7 @@ impl Step<'_> {
 
     /// Marks a member that failed a probe as suspect, or as dead if suspicion is disabled.
     pub fn on_probe_failed(&mut self, node: u16) {
-        let Member { claim, seal: signature, .. } = self.state.member(node);
+        let Member { claim, signature, .. } = self.state.member(node);
         self.out.decide(DecisionKind::timeout(Awaited::Ack, Address::Node(node)));
         let health = if self.swim.spec.suspicion { Health::Suspect } else { Health::Dead };
         self.update_member(node, Claim { health, ..claim }, signature);
@@ -191,22 +193,22 @@ impl Step<'_> {
     fn set_gossip_count(&mut self, node: u16, times_sent: Option<u16>) {
         let Some(member) = self.state.members.get_mut(&node) else { return };
         if let Some(old_count) = member.replace_times_gossiped(times_sent) {
-            self.state.news.remove(&(old_count, node));
+            self.state.gossip_queue.remove(&(old_count, node));
         }
         if let Some(times_sent) = times_sent {
-            self.state.news.insert((times_sent, node));
+            self.state.gossip_queue.insert((times_sent, node));
         }
     }
 
     /// Selects the membership updates to piggyback on a message to member `to`. If `to` is
     /// considered suspect or dead, that update comes first, so that `to` can refute it. The least
     /// gossiped updates follow.
-    pub fn updates_for(&mut self, to: u16) -> SmallVec<[MembershipUpdate; 1]> {
+    pub fn updates_for(&mut self, to: u16) -> SmallVec<MembershipUpdate, 1> {
         let mut updates = SmallVec::new();
         if self.state.health(to) != Health::Alive {
-            updates.push(self.state.as_news(to));
+            updates.push(self.state.as_update(to));
         }
-        if self.state.news.is_empty() {
+        if self.state.gossip_queue.is_empty() {
             return updates;
         }
 
@@ -214,10 +216,16 @@ impl Step<'_> {
         // sent `retransmit_limit` times.
         let retransmit_limit = self.swim.tellings();
         let room = NEWS_MAX - updates.len();
-        let picked: SmallVec<[(u16, u16); NEWS_MAX]> =
-            self.state.news.iter().filter(|(_, node)| *node != to).take(room).copied().collect();
+        let picked: SmallVec<(u16, u16), NEWS_MAX> = self
+            .state
+            .gossip_queue
+            .iter()
+            .filter(|(_, node)| *node != to)
+            .take(room)
+            .copied()
+            .collect();
         for (times_sent, node) in picked {
-            updates.push(self.state.as_news(node));
+            updates.push(self.state.as_update(node));
             let is_finished = times_sent + 1 >= retransmit_limit;
             self.set_gossip_count(node, if is_finished { None } else { Some(times_sent + 1) });
         }
@@ -233,6 +241,6 @@ fn has_valid_signature(update: &MembershipUpdate) -> bool {
     if incarnation == 0 {
         return true;
     }
-    let Some(signature) = update.seal else { return false };
+    let Some(signature) = update.signature else { return false };
     signature.signer() == owner && *signature.value() == incarnation
 }

@@ -41,7 +41,7 @@ pub struct MembershipUpdate {
     /// The incarnation and status claimed for that member.
     pub claim: Claim,
     /// The member's signature on the incarnation; `None` for incarnation 0.
-    pub seal: Option<Signed<u64>>,
+    pub signature: Option<Signed<u64>>,
 }
 
 /// The failure detection part of a SWIM message: a ping, a request for an indirect ping, or an ack.
@@ -78,11 +78,11 @@ pub struct Message {
     /// The ping, ping request or ack.
     pub body: Body,
     /// Piggybacked membership updates; usually empty.
-    pub news: SmallVec<[MembershipUpdate; 1]>,
+    pub updates: SmallVec<MembershipUpdate, 1>,
 }
 
 // Trace and display metadata for each kind of message. `fields` names the numbers that
-// `Message::detail` returns: `for` is the member that started the probe, and `news` is the number
+// `Message::detail` returns: `for` is the member that started the probe, and `updates` is the number
 // of membership updates.
 
 pub static PING: MessageKind =
@@ -105,7 +105,7 @@ pub static ACK: MessageKind = MessageKind {
 impl Message {
     /// Returns the message's kind and key fields, for display.
     pub fn detail(&self) -> MessageSummary {
-        let updates = self.news.len() as u64;
+        let updates = self.updates.len() as u64;
         match self.body {
             Body::Ping { by, .. } => MessageSummary::new(&PING, [u64::from(by), updates, 0, 0]),
             Body::PingRequest { target, .. } => {

@@ -82,8 +82,6 @@ use serde::{Deserialize, Serialize};
 pub use state::{Delta, Member, Probe, Stable, State};
 
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_swim::*;
 use crate::sim::{
     Address, ByzantineSigner, Event, Flip, MessageSummary, NodeStatus, Outbox, Protocol, Report,
     Span, Terminology, TimerKind,
@@ -171,23 +169,23 @@ impl SwimSpec {
 /// SWIM's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Listed = Listed {
     name: "swim",
-    also: &["membership"],
+    aliases: &["membership"],
     title: "group membership and failure detection by random probes and gossip",
-    bears: "crashes and lost messages; slow members and bad links, as long as they respond within \
+    tolerates: "crashes and lost messages; slow members and bad links, as long as they respond within \
             the suspicion timeout",
-    breaks: "a live member that is paused or partitioned for longer than that is declared dead; a \
+    fails_under: "a live member that is paused or partitioned for longer than that is declared dead; a \
              Byzantine member can evict any other with a forged incarnation number",
-    ordinary: "Each node pings a random peer. A peer that responds neither directly nor indirectly \
+    introduction: "Each node pings a random peer. A peer that responds neither directly nor indirectly \
                is suspected, and then declared dead.",
-    words: Terminology { epoch: "incarnation", ..Terminology::NONE },
+    terminology: Terminology { epoch: "incarnation", ..Terminology::NONE },
     source: "Das, Gupta and Motivala, DSN 2002",
     nodes: 1..=1_000,
-    lies: [
+    byzantine_behaviours: [
         "to each peer, a false suspicion of its neighbour",
         "that the next member is dead, with an incarnation number too high to refute",
         "that it knows of no failure",
     ],
-    judged: &["false suspicion", "accuracy", "completeness"],
+    properties: &["false suspicion", "accuracy", "completeness"],
     messages: &[&PING, &PING_REQUEST, &ACK],
     make: || ProtocolSpec::Swim(SwimSpec::default()),
 };
@@ -222,7 +220,7 @@ impl Swim {
     }
 
     /// Returns the suspicion timeout, in periods.
-    pub fn patience(&self) -> u64 {
+    pub fn suspicion_timeout(&self) -> u64 {
         u64::from(self.spec.suspicion_rounds) * self.log()
     }
 

@@ -36,7 +36,7 @@ pub(super) struct Step<'a> {
     /// Suspected members found to be alive while handling this event. They are reported in the
     /// trace only at the end. A message's random latency depends on its position among the
     /// handler's outputs, so an earlier report would change that latency.
-    pub refuted_suspects: SmallVec<[Address; 1]>,
+    pub refuted_suspects: SmallVec<Address, 1>,
 }
 
 impl<'a> Step<'a> {
@@ -100,7 +100,7 @@ impl<'a> Step<'a> {
 
     fn deliver(&mut self, from: Address, msg: &Message) {
         let Some(sender) = from.node().filter(|node| *node <= self.swim.nodes) else { return };
-        self.apply_updates(from, &msg.news);
+        self.apply_updates(from, &msg.updates);
         match msg.body {
             Body::Ping { by, number } => self.on_ping(sender, by, number),
             Body::PingRequest { target, number } => self.on_ping_request(sender, target, number),
@@ -193,7 +193,7 @@ impl<'a> Step<'a> {
     fn probe_indirectly(&mut self) {
         let Some(Probe { target, answered: false }) = self.state.probe else { return };
         let number = self.state.period;
-        let mut helpers: SmallVec<[u16; 4]> = SmallVec::new();
+        let mut helpers: SmallVec<u16, 4> = SmallVec::new();
         for _ in 0..self.swim.spec.helpers {
             let can_help = |state: &State, node| {
                 node != target && !helpers.contains(&node) && !state.is_dead(node)
@@ -213,7 +213,7 @@ impl<'a> Step<'a> {
         let latest_expiry = self.state.period + LAST_PERIODS;
         // `suspects` is sorted by (expiry period, member ID).
         let expiring = self.state.suspects.range(..=(latest_expiry, u16::MAX));
-        let suspects: SmallVec<[u16; 4]> =
+        let suspects: SmallVec<u16, 4> =
             expiring.map(|(_, node)| *node).filter(|node| *node != probed).collect();
         for suspect in suspects {
             self.ping_with_status(suspect);
@@ -303,6 +303,6 @@ impl<'a> Step<'a> {
     fn send(&mut self, to: u16, body: Body) {
         let updates = self.updates_for(to);
         self.state.sent += 1;
-        self.out.send(Address::Node(to), Message { body, news: updates });
+        self.out.send(Address::Node(to), Message { body, updates });
     }
 }

@@ -49,7 +49,7 @@ impl Step<'_> {
         let gossiped: Vec<u16> = updates.iter().map(|update| update.of).collect();
         let failed = self.state.suspects.iter().map(|(_, node)| node).chain(&self.state.dead);
         for node in failed.filter(|node| !gossiped.contains(node)) {
-            let mut update = self.state.as_news(*node);
+            let mut update = self.state.as_update(*node);
             // Report a dead member only as suspect. It may have come back since it was declared
             // dead, and can then refute the suspicion.
             if self.swim.spec.suspicion {
@@ -58,6 +58,6 @@ impl Step<'_> {
             updates.push(update);
         }
         self.state.sent += 1;
-        self.out.send(Address::Node(to), Message { body, news: updates });
+        self.out.send(Address::Node(to), Message { body, updates });
     }
 }

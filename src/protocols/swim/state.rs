@@ -2,7 +2,7 @@
 //!
 //! In each protocol *period*, a member *probes* (pings) one peer. A peer that does not respond is
 //! suspected, and later declared dead. It can refute either by raising its *incarnation* number.
-//! `State::members` is the view itself. `suspects`, `dead` and the gossip queue (`news`) are
+//! `State::members` is the view itself. `suspects`, `dead` and the gossip queue (`gossip_queue`) are
 //! indexes into it.
 
 use std::sync::Arc;
@@ -18,35 +18,35 @@ pub struct Member {
     /// The incarnation and status currently believed for this member.
     pub claim: Claim,
     /// The member's signature on its incarnation number. `None` while the incarnation is still 0.
-    pub seal: Option<Signed<u64>>,
+    pub signature: Option<Signed<u64>>,
     /// For a suspected member, the number of the protocol period in which the suspicion expires.
     /// The member is declared dead at the start of that period.
-    pub over: u64,
+    pub suspicion_deadline: u64,
     /// Number of times this member's status has been gossiped, or `None` if it is not in the gossip
     /// queue.
-    pub told: Option<u16>,
+    pub gossip_count: Option<u16>,
 }
 
 impl Member {
     /// Returns the member's signature on its incarnation number.
     pub(super) const fn signature(&self) -> Option<Signed<u64>> {
-        self.seal
+        self.signature
     }
 
     /// Returns how many times this member's status has been gossiped, or `None` if it is not in the
     /// gossip queue.
     pub(super) const fn times_gossiped(&self) -> Option<u16> {
-        self.told
+        self.gossip_count
     }
 
     /// Sets [`Member::times_gossiped`], and returns the old value.
     pub(super) const fn replace_times_gossiped(&mut self, times: Option<u16>) -> Option<u16> {
-        std::mem::replace(&mut self.told, times)
+        std::mem::replace(&mut self.gossip_count, times)
     }
 
     /// Returns the period in which the suspicion of this member expires, if it is suspected.
     pub(super) const fn expiry_period(&self) -> u64 {
-        self.over
+        self.suspicion_deadline
     }
 
     /// Returns whether this member's status is in the gossip queue.
@@ -99,7 +99,7 @@ pub struct State {
     // State for gossiping membership updates.
     /// The members whose status is still being gossiped, as (times sent, member ID), least sent
     /// first.
-    pub news: OrdSet<(u16, u16)>,
+    pub gossip_queue: OrdSet<(u16, u16)>,
 
     // State for probing other members.
     /// Number of the current period, also used as the probe number. It counts from 0 in the first
@@ -110,7 +110,7 @@ pub struct State {
     /// Round-robin probe order, reshuffled after each pass.
     pub order: Arc<[u16]>,
     /// Index in `order` of the next target.
-    pub place: usize,
+    pub next_target: usize,
     /// Number of finished probes.
     pub probes: u64,
     /// Number of probes that got no ack.
@@ -128,11 +128,11 @@ impl State {
             members: OrdMap::new(),
             suspects: OrdSet::new(),
             dead: OrdSet::new(),
-            news: OrdSet::new(),
+            gossip_queue: OrdSet::new(),
             period: 0,
             probe: None,
             order: Arc::from([]),
-            place: 0,
+            next_target: 0,
             probes: 0,
             unanswered: 0,
             sent: 0,
@@ -150,9 +150,9 @@ impl State {
     }
 
     /// Returns a member's current status as a membership update.
-    pub fn as_news(&self, node: u16) -> MembershipUpdate {
+    pub fn as_update(&self, node: u16) -> MembershipUpdate {
         let member = self.member(node);
-        MembershipUpdate { of: node, claim: member.claim, seal: member.signature() }
+        MembershipUpdate { of: node, claim: member.claim, signature: member.signature() }
     }
 
     /// Returns whether this member believes `node` to be alive, suspect or dead.
@@ -162,7 +162,7 @@ impl State {
 
     /// Returns the next member in the probe order and advances past it, or `None` at the end.
     pub(super) fn next_in_probe_order(&mut self) -> Option<u16> {
-        let next_index = &mut self.place;
+        let next_index = &mut self.next_target;
         let node = *self.order.get(*next_index)?;
         *next_index += 1;
         Some(node)
@@ -171,7 +171,7 @@ impl State {
     /// Starts a new pass through the members, in the given order.
     pub(super) fn restart_probe_order(&mut self, order: Arc<[u16]>) {
         self.order = order;
-        self.place = 0;
+        self.next_target = 0;
     }
 
     /// Returns an invariant that this state violates, if any.
@@ -191,7 +191,10 @@ impl State {
             if self.is_dead(*node) != (health == Health::Dead) {
                 return Some("exactly the dead members are left out of the probes");
             }
-            if member.times_gossiped().is_some_and(|count| !self.news.contains(&(count, *node))) {
+            if member
+                .times_gossiped()
+                .is_some_and(|count| !self.gossip_queue.contains(&(count, *node)))
+            {
                 return Some("an update that is still to be gossiped is in the queue");
             }
         }

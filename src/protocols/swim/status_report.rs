@@ -47,7 +47,7 @@ impl Swim {
             ("probes", format!("{probe}; {order}, every {}", self.spec.period)),
             ("unanswered", format!("{} of {}", state.unanswered, state.probes)),
             ("messages", format_message_rate(state.sent, periods_since_boot(state.period))),
-            ("gossip queue", state.news.len().to_string()),
+            ("gossip queue", state.gossip_queue.len().to_string()),
         ];
         Report { glance: self.status_summary(state), rows, ..Report::default() }
     }

@@ -37,10 +37,13 @@ impl Harness {
     }
 
     fn receive_update(&mut self, of: u16, incarnation: u64, health: Health) -> Vec<ProtocolEvent> {
-        let seal = None;
-        let updates =
-            std::iter::once(MembershipUpdate { of, claim: Claim { incarnation, health }, seal });
-        let msg = Message { body: Body::Ping { by: 2, number: 1 }, news: updates.collect() };
+        let signature = None;
+        let updates = std::iter::once(MembershipUpdate {
+            of,
+            claim: Claim { incarnation, health },
+            signature,
+        });
+        let msg = Message { body: Body::Ping { by: 2, number: 1 }, updates: updates.collect() };
         let effects = self.step(Event::Deliver { from: Address::Node(2), msg });
         let notes = effects.into_iter().filter_map(|effect| match effect {
             Effect::Note(note) => Some(note),
@@ -107,11 +110,12 @@ fn suspect_refutes_with_a_higher_incarnation() {
 fn a_refutation_is_repeated_for_a_peer_that_missed_it() {
     for health in [Health::Suspect, Health::Dead] {
         let mut harness = Harness::new(5, SwimSpec::default());
-        let doubt = MembershipUpdate { of: 1, claim: Claim { incarnation: 0, health }, seal: None };
+        let doubt =
+            MembershipUpdate { of: 1, claim: Claim { incarnation: 0, health }, signature: None };
         for _ in 0..2 * harness.swim.tellings() {
-            let msg = Message { body: Body::Ping { by: 2, number: 0 }, news: [doubt].into() };
+            let msg = Message { body: Body::Ping { by: 2, number: 0 }, updates: [doubt].into() };
             let effects = harness.step(Event::Deliver { from: Address::Node(2), msg });
-            let claim = sends(&effects)[0].1.news.first().map(|it| it.claim);
+            let claim = sends(&effects)[0].1.updates.first().map(|it| it.claim);
             assert_eq!(claim, Some(Claim { incarnation: 1, health: Health::Alive }));
         }
     }
@@ -124,7 +128,7 @@ fn unrefuted_suspect_is_declared_dead_after_the_timeout() {
         harness.receive_update(3, 0, Health::Suspect),
         [ProtocolEvent::Suspects(Address::Node(3))]
     );
-    let timeout = harness.swim.patience();
+    let timeout = harness.swim.suspicion_timeout();
     assert_eq!(timeout, 9);
     for _ in 1..timeout {
         harness.step(Event::Timeout(Timer::Period));
@@ -133,7 +137,8 @@ fn unrefuted_suspect_is_declared_dead_after_the_timeout() {
     }
     let last = harness.step(Event::Timeout(Timer::Period));
     assert!(
-        last.iter().any(|e| matches!(e, Effect::Note(ProtocolEvent::Buries(Address::Node(3)))))
+        last.iter()
+            .any(|e| matches!(e, Effect::Note(ProtocolEvent::DeclaredDead(Address::Node(3)))))
     );
 }
 
@@ -142,10 +147,10 @@ fn expiring_suspect_is_pinged_with_its_suspicion() {
     let mut harness = Harness::new(50, SwimSpec::default());
     harness.receive_update(3, 0, Health::Suspect);
     let gossiped = |effects: &[Effect<Swim>]| {
-        let about = |msg: &Message| msg.news.iter().any(|updates| updates.of == 3);
+        let about = |msg: &Message| msg.updates.iter().any(|updates| updates.of == 3);
         sends(effects).iter().any(|(to, msg)| *to == 3 && about(msg))
     };
-    let asked: Vec<bool> = (1..harness.swim.patience())
+    let asked: Vec<bool> = (1..harness.swim.suspicion_timeout())
         .map(|_| gossiped(&harness.step(Event::Timeout(Timer::Period))))
         .collect();
     let (before, last) = asked.split_at(asked.len() - LAST_PERIODS as usize);
@@ -181,7 +186,7 @@ fn an_ack_from_before_a_restart_answers_no_later_probe() {
     let mut out = Outbox::new(me, Instant(1_000), KeyedRng::new(1), Identity(9), WriteId(0));
     harness.state = harness.swim.boot(me, None, &mut out);
     harness.step(Event::Timeout(Timer::Period));
-    let msg = Message { body: Body::Ack { target: 2, by, number }, news: SmallVec::new() };
+    let msg = Message { body: Body::Ack { target: 2, by, number }, updates: SmallVec::new() };
     harness.step(Event::Deliver { from: Address::Node(2), msg });
     assert_eq!(harness.state.probe, Some(Probe { target: 2, answered: false }));
 }
@@ -208,21 +213,21 @@ fn indirect_probes_use_distinct_live_peers() {
 fn gossip_is_limited_and_a_suspect_always_gets_its_own_status() {
     let mut harness = Harness::new(5, SwimSpec::default());
     harness.receive_update(3, 0, Health::Suspect);
-    harness.state.news.clear();
-    harness.state.members.get_mut(&3).expect("it was heard of").told = None;
+    harness.state.gossip_queue.clear();
+    harness.state.members.get_mut(&3).expect("it was heard of").gossip_count = None;
     harness.receive_update(4, 3, Health::Alive);
     let enough = harness.swim.tellings();
     assert_eq!(enough, 9);
     let mut gossiped = 1; // on the ack of the ping that brought it
     for _ in 0..20 {
-        let msg = Message { body: Body::Ping { by: 2, number: 1 }, news: SmallVec::new() };
+        let msg = Message { body: Body::Ping { by: 2, number: 1 }, updates: SmallVec::new() };
         let effects = harness.step(Event::Deliver { from: Address::Node(2), msg });
-        gossiped += sends(&effects)[0].1.news.iter().filter(|updates| updates.of == 4).count();
+        gossiped += sends(&effects)[0].1.updates.iter().filter(|updates| updates.of == 4).count();
     }
     assert_eq!(gossiped, usize::from(enough));
-    let msg = Message { body: Body::Ping { by: 3, number: 1 }, news: SmallVec::new() };
+    let msg = Message { body: Body::Ping { by: 3, number: 1 }, updates: SmallVec::new() };
     let effects = harness.step(Event::Deliver { from: Address::Node(3), msg });
-    assert_eq!(sends(&effects)[0].1.news[0].of, 3, "the suspect is told, however old the news");
+    assert_eq!(sends(&effects)[0].1.updates[0].of, 3, "the suspect is told, however old the news");
 }
 
 #[test]
@@ -230,10 +235,10 @@ fn signatures_reject_forged_incarnations_and_second_hand_deaths() {
     let spec = SwimSpec { incarnation_signatures: true, ..SwimSpec::default() };
     let mut harness = Harness::new(5, spec);
     let byzantine = ByzantineSigner::new(Address::Node(2), LieKind::Value, Vec::new());
-    let msg = Message { body: Body::Ping { by: 2, number: 1 }, news: SmallVec::new() };
+    let msg = Message { body: Body::Ping { by: 2, number: 1 }, updates: SmallVec::new() };
     let lie =
         harness.swim.forge(&harness.state, &msg, Address::Node(1), &byzantine).expect("a lie");
-    assert_eq!((lie.news[0].of, lie.news[0].claim.health), (3, Health::Dead));
+    assert_eq!((lie.updates[0].of, lie.updates[0].claim.health), (3, Health::Dead));
     let effects = harness.step(Event::Deliver { from: Address::Node(2), msg: lie });
     let by = "incarnation signature";
     assert!(

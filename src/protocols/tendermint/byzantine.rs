@@ -46,7 +46,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
 
 fn forge_proposal(state: &State, proposal: &Proposal, lie_kind: LieKind) -> Option<Proposal> {
     let block = match lie_kind {
-        LieKind::Contrary => proposal.block.contrary(),
+        LieKind::Opposite => proposal.block.contrary(),
         LieKind::Value => forge_replayed_block(state, &proposal.block),
         LieKind::Denial => return None,
     };
@@ -56,7 +56,7 @@ fn forge_proposal(state: &State, proposal: &Proposal, lie_kind: LieKind) -> Opti
 fn forge_vote(state: &State, vote: &Vote, lie_kind: LieKind) -> Option<Vote> {
     let proposal = first_proposal(state, vote);
     Some(match lie_kind {
-        LieKind::Contrary => forge_conflicting_vote(vote, proposal),
+        LieKind::Opposite => forge_conflicting_vote(vote, proposal),
         LieKind::Value => {
             let nonexistent = BlockId(!vote.block.unwrap_or_default().0);
             Vote { block: Some(nonexistent), reason: None, ..*vote }

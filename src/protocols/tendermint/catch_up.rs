@@ -105,7 +105,7 @@ impl Step<'_> {
         }
         // Add the prevotes of other rounds that justify the locked block and the block of the valid
         // round.
-        let justifying = self.state.promise.justifying_votes().iter().filter(peer_may_lack);
+        let justifying = self.state.voting_state.justifying_votes().iter().filter(peer_may_lack);
         votes.extend(justifying.filter(|vote| !is_included(vote.value().round)).copied());
 
         if !proposals.is_empty() || !votes.is_empty() {

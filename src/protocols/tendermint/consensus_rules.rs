@@ -17,7 +17,7 @@ use super::Timer;
 use super::event_handlers::Step;
 use super::message::{Commit, Message, Proposal, VoteKind};
 use super::received_votes::Choice;
-use super::state::{DecidedBlock, Delta, Phase, Promise, highest_reached};
+use super::state::{DecidedBlock, Delta, Phase, VotingState, highest_reached};
 use crate::protocols::common::blocks_and_mempool::{Block, BlockId, faults_tolerated};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, Awaited, DecisionKind, Peers, ProtocolEvent};
@@ -71,11 +71,12 @@ impl Step<'_> {
     fn try_propose(&mut self) -> bool {
         let height = self.state.height();
         let round = self.state.round;
-        let has_proposed = self.state.promise.round == round && self.state.promise.proposed;
+        let has_proposed =
+            self.state.voting_state.round == round && self.state.voting_state.proposed;
         if !self.is_in_phase(Phase::Propose) || self.proposer() != self.state.me || has_proposed {
             return false;
         }
-        let block = match &self.state.promise.valid {
+        let block = match &self.state.voting_state.valid {
             Some((_, valid_block)) => Arc::clone(valid_block),
             None if self.state.pool.is_empty() => return false,
             None => {
@@ -85,7 +86,7 @@ impl Step<'_> {
             }
         };
 
-        let promise = &mut self.state.promise;
+        let promise = &mut self.state.voting_state;
         promise.height = height;
         promise.round = round;
         promise.phase = Phase::Propose;
@@ -206,9 +207,9 @@ impl Step<'_> {
         }
 
         self.state.saw_polka = true;
-        self.state.promise.valid = Some((round, Arc::clone(&block)));
+        self.state.voting_state.valid = Some((round, Arc::clone(&block)));
         if self.state.phase == Phase::Prevote {
-            self.state.promise.locked = Some((round, block));
+            self.state.voting_state.locked = Some((round, block));
             self.out.decide(DecisionKind::Locks);
             self.keep_prevotes(id);
             let cited_round = None; // Only prevotes cite a round.
@@ -226,7 +227,7 @@ impl Step<'_> {
     fn keep_prevotes(&mut self, valid_block: BlockId) {
         let locked_block = self.state.locked().map_or(valid_block, |(_, block)| block);
         let prevotes = self.state.rounds.prevotes_for(&[valid_block, locked_block]);
-        self.state.promise.set_justifying_votes(prevotes);
+        self.state.voting_state.set_justifying_votes(prevotes);
     }
 
     /// Precommits nil once a quorum has prevoted nil (algorithm 1, line 44).
@@ -322,8 +323,8 @@ impl Step<'_> {
         let height = self.state.height();
         // Reset the voting state, unless it is already for this height or a later one. That happens
         // while the validator fetches blocks that it lost to disk corruption.
-        if self.state.promise.height < height {
-            self.state.promise = Promise { height, ..Promise::default() };
+        if self.state.voting_state.height < height {
+            self.state.voting_state = VotingState { height, ..VotingState::default() };
         }
         self.state.rounds.clear();
         self.state.ahead.clear();
@@ -387,7 +388,7 @@ impl Step<'_> {
     fn next_round(&mut self) {
         let next = self.state.round.saturating_add(1);
         let has_work = !self.state.pool.is_empty()
-            || self.state.promise.valid.is_some()
+            || self.state.voting_state.valid.is_some()
             || self.state.rounds.get(next).is_some();
         // Keep going until `f + 2` rounds (0 to `f + 1`) have failed. Until then, the rounds may
         // have failed only because their proposers have crashed.

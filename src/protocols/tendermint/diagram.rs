@@ -248,7 +248,7 @@ impl<'a> Cluster<'a> {
         let state = self.states.state(node);
         // At an undecided height, the validator's votes are in the state that it keeps on disk.
         if state.height() == self.height {
-            let voting_state = &state.promise;
+            let voting_state = &state.voting_state;
             if voting_state.round != state.round {
                 return None;
             }
@@ -269,7 +269,7 @@ impl<'a> Cluster<'a> {
     }
 
     fn lock_name(&self, state: &State) -> Option<String> {
-        let (_, block) = state.promise.locked.as_ref()?;
+        let (_, block) = state.voting_state.locked.as_ref()?;
         Some(self.block_name(block))
     }
 

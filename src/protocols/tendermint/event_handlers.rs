@@ -298,7 +298,7 @@ impl Step<'_> {
     /// Records this validator's vote in its voting state, and moves to the step of that vote.
     fn record_vote(&mut self, kind: VoteKind, choice: Choice) {
         let height = self.state.height();
-        let promise = &mut self.state.promise;
+        let promise = &mut self.state.voting_state;
         // The first vote of a round replaces the record of the earlier round.
         if promise.round != self.state.round {
             promise.proposed = false;

@@ -29,8 +29,8 @@ impl Tendermint {
 
     /// Returns whether the voting state has a quorum of prevotes for its `validValue`.
     fn can_prove_valid_block(&self, state: &State) -> bool {
-        let Some((round, block)) = &state.promise.valid else { return true };
-        let prevotes = state.promise.justifying_votes().iter().filter(|signed| {
+        let Some((round, block)) = &state.voting_state.valid else { return true };
+        let prevotes = state.voting_state.justifying_votes().iter().filter(|signed| {
             let vote = signed.value();
             vote.kind == VoteKind::Prevote && vote.round == *round && vote.block == Some(block.id())
         });
@@ -42,7 +42,7 @@ impl Tendermint {
 /// Returns whether the validator's round and step agree with its stored votes. A validator that is
 /// behind its stored votes could vote twice in one step.
 fn step_matches_votes(state: &State) -> bool {
-    let promise = &state.promise;
+    let promise = &state.voting_state;
     // The stored votes are for another height, so the validator must not be in a round.
     if promise.height != state.height() {
         return !state.begun;

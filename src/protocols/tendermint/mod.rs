@@ -100,16 +100,15 @@ pub use message::{
 };
 pub use received_votes::{Choice, Round, Rounds};
 use serde::{Deserialize, Serialize};
-pub use state::{DecidedBlock, Delta, Phase, Promise, Stable, State};
+pub use state::{DecidedBlock, Delta, Phase, Stable, State, VotingState};
 
 use super::common::blocks_and_mempool::faults_tolerated;
 use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec, TIMER_MAX};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_tendermint::*;
 use crate::protocols::common::leader_rotation;
 use crate::sim::{
-    Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
-    Outbox, Protocol, ProtocolEvent, Report, Span, Terminology, TimerKind, WriteId,
+    Address, ByzantineSigner, Enumerable, Event, Flip, MessageSummary, NodeStatus, Outbox,
+    Protocol, ProtocolEvent, Recipients, Report, RequestRouting, Span, Terminology, TimerKind,
+    WriteId,
 };
 
 /// Settings of a Tendermint cluster.
@@ -145,16 +144,16 @@ impl TendermintSpec {
 /// Catalogue entry for Tendermint: its description, fault tolerance and checked properties.
 pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "tendermint",
-    also: &["cometbft"],
+    aliases: &["cometbft"],
     title: "BFT consensus on a chain of blocks, with two votes per round",
-    bears: "fewer than a third of validators Byzantine, crashed or amnesiac; loss, delays and \
+    tolerates: "fewer than a third of validators Byzantine, crashed or amnesiac; loss, delays and \
             partitions, as long as the network is eventually synchronous",
-    breaks: "a third or more that equivocate or lose their votes can fork the chain if messages \
+    fails_under: "a third or more that equivocate or lose their votes can fork the chain if messages \
              between correct validators are delayed, though their signatures identify them; if a \
              third or more are silent, the chain halts",
-    ordinary: "At each height a proposer sends a block, and validators vote on it twice. More than \
+    introduction: "At each height a proposer sends a block, and validators vote on it twice. More than \
                two thirds commit it.",
-    words: Terminology {
+    terminology: Terminology {
         epoch: "height",
         length: "log",
         decided: "committed",
@@ -163,12 +162,12 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
     },
     source: "Buchman, Kwon and Milosevic, The latest gossip on BFT consensus, 2018",
     nodes: 4..=100,
-    lies: [
+    byzantine_behaviours: [
         "conflicting proposals and votes",
         "votes for a block that does not exist; proposals of requests that were already committed",
         "that it has no lock and knows of no commit: it votes for any proposal",
     ],
-    judged: &[
+    properties: &[
         "proven culprit",
         "accountability",
         "agreement",
@@ -247,9 +246,9 @@ impl Protocol for Tendermint {
             // Restore the stored votes unless their height has since been decided. They are ahead
             // of the chain if corruption has destroyed decided blocks, and must then be kept so
             // that the validator does not vote again.
-            state.promise.height = state.height();
+            state.voting_state.height = state.height();
             if disk.promise.height >= state.height() {
-                state.promise = disk.promise.clone();
+                state.voting_state = disk.promise.clone();
             }
         }
         Step { config: self, state: &mut state, out }.recover();
@@ -269,7 +268,8 @@ impl Protocol for Tendermint {
     }
 
     fn values_in_memory(state: &State, key: u64) -> impl Iterator<Item = u64> {
-        let locked = state.promise.locked.iter().flat_map(move |(_, block)| block.values_of(key));
+        let locked =
+            state.voting_state.locked.iter().flat_map(move |(_, block)| block.values_of(key));
         state.store.read(key).into_iter().chain(locked)
     }
 
@@ -304,8 +304,8 @@ impl Protocol for Tendermint {
         }
     }
 
-    fn calls(&self) -> Calls {
-        Calls { asks: Asks::All, matching: faults_tolerated(self.nodes) + 1 }
+    fn request_routing(&self) -> RequestRouting {
+        RequestRouting { recipients: Recipients::All, matching: faults_tolerated(self.nodes) + 1 }
     }
 
     fn forge(

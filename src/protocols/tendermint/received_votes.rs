@@ -30,7 +30,7 @@ pub const ROUNDS_MAX: usize = 128;
 pub const VOTES_MAX: usize = 4;
 
 /// Votes of one kind, keyed by signer.
-pub type VotesBySigner = BTreeMap<u16, SmallVec<[Signed<Vote>; 1]>>;
+pub type VotesBySigner = BTreeMap<u16, SmallVec<Signed<Vote>, 1>>;
 
 /// The content of a vote. The first item is the block voted for, or `None` for nil. The second,
 /// used only by prevotes, is the earlier round whose prevote quorum justifies the vote.
@@ -110,12 +110,11 @@ impl Round {
         if !self.has_quorum(kind, quorum) {
             return None;
         }
-        let mut tally: SmallVec<[(BlockId, u16); 2]> = SmallVec::new();
+        let mut tally: SmallVec<(BlockId, u16), 2> = SmallVec::new();
         for signer_votes in self.ballots(kind).values() {
             // A signer counts once for each block that it voted for.
             let counted = signer_votes.iter().map(Signed::value).filter(|vote| is_counted(vote));
-            let mut blocks: SmallVec<[BlockId; 2]> =
-                counted.filter_map(|vote| vote.block).collect();
+            let mut blocks: SmallVec<BlockId, 2> = counted.filter_map(|vote| vote.block).collect();
             blocks.sort_unstable();
             blocks.dedup();
 
@@ -189,7 +188,7 @@ impl Rounds {
     /// cite an earlier round as its justification. It then counts only once that earlier round is
     /// known to have a quorum for the same block.
     pub fn settle(&mut self, quorum: u16) {
-        let mut earlier_polkas: SmallVec<[(u64, BlockId); 4]> = SmallVec::new();
+        let mut earlier_polkas: SmallVec<(u64, BlockId), 4> = SmallVec::new();
         for (round, received) in &mut self.0 {
             if received.polka.is_none() {
                 received.polka = received.quorum_block(VoteKind::Prevote, quorum, |prevote| {

@@ -17,13 +17,13 @@
 
 use super::event_handlers::Step;
 use super::message::{Vote, VoteKind};
-use super::state::{Delta, Promise};
+use super::state::{Delta, VotingState};
 
 impl Step<'_> {
     /// Persists the voting state. Messages sent afterwards are held until the write is durable;
     /// otherwise a crash could make the validator vote twice.
     pub(super) fn persist_voting_state(&mut self) {
-        let mut promise = self.state.promise.clone();
+        let mut promise = self.state.voting_state.clone();
         let previous =
             self.state.round.checked_sub(1).and_then(|round| self.state.rounds.get(round));
         // Store the previous round's precommits too. This validator may be the only one that
@@ -40,7 +40,7 @@ impl Step<'_> {
     /// Returns whether the validator has lost decided blocks to disk corruption, and has not yet
     /// fetched them again. It no longer knows how it voted at their heights, so it must not vote.
     pub(super) fn has_voted_at_later_height(&self) -> bool {
-        self.state.promise.height > self.state.height()
+        self.state.voting_state.height > self.state.height()
     }
 
     /// Resumes after a start or restart.
@@ -58,7 +58,7 @@ impl Step<'_> {
     /// Returns to the round in which the validator last proposed or voted, if that was at the
     /// current height. Restores the stored votes, including its own, so that they can be resent.
     pub(super) fn resume_stored_round(&mut self) {
-        let promise = &self.state.promise;
+        let promise = &self.state.voting_state;
         let has_signed =
             promise.proposed || promise.prevote.is_some() || promise.precommit.is_some();
         if !has_signed || self.has_voted_at_later_height() {
@@ -67,16 +67,17 @@ impl Step<'_> {
         self.restore_votes();
 
         self.state.begun = true;
-        self.start_round(self.state.promise.round);
-        self.state.phase = self.state.promise.phase;
+        self.start_round(self.state.voting_state.round);
+        self.state.phase = self.state.voting_state.phase;
         self.arm_resend_timer();
     }
 
     /// Adds the votes in the voting state to the received votes, and signs the validator's own
     /// again.
     fn restore_votes(&mut self) {
-        let Promise { height, round, prevote, precommit, grounds, .. } = self.state.promise.clone();
-        for vote in &*grounds {
+        let VotingState { height, round, prevote, precommit, justifying_prevotes, .. } =
+            self.state.voting_state.clone();
+        for vote in &*justifying_prevotes {
             let signer = vote.signer().node().unwrap_or_default();
             self.state.add_trusted_vote(signer, *vote);
         }
@@ -88,7 +89,8 @@ impl Step<'_> {
         }
 
         // Keep only the prevotes, because each write adds the precommits anew.
-        let prevotes = grounds.iter().filter(|vote| vote.value().kind == VoteKind::Prevote);
-        self.state.promise.set_justifying_votes(prevotes.copied().collect());
+        let prevotes =
+            justifying_prevotes.iter().filter(|vote| vote.value().kind == VoteKind::Prevote);
+        self.state.voting_state.set_justifying_votes(prevotes.copied().collect());
     }
 }

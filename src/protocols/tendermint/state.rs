@@ -33,7 +33,7 @@ pub enum Phase {
 
 impl Phase {
     /// Returns the step's name as the Tendermint paper spells it, such as "prevote".
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Phase::Propose => "propose",
             Phase::Prevote => "prevote",
@@ -45,7 +45,7 @@ impl Phase {
 /// Durable voting state for one height. A validator that lost it could vote twice or against its
 /// lock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Promise {
+pub struct VotingState {
     /// The height that this state applies to.
     pub height: u64,
     /// The latest round in which the validator proposed or voted.
@@ -70,18 +70,18 @@ pub struct Promise {
     /// and locked validators could then never move to another block.
     ///
     /// The copy on disk also holds the precommits received for the round before `round`.
-    pub grounds: Arc<[Signed<Vote>]>,
+    pub justifying_prevotes: Arc<[Signed<Vote>]>,
 }
 
-impl Promise {
+impl VotingState {
     /// Returns the stored votes that justify the locked block and the valid block. The copy on disk
     /// also holds the previous round's precommits.
     pub(super) fn justifying_votes(&self) -> &[Signed<Vote>] {
-        &self.grounds
+        &self.justifying_prevotes
     }
 
     pub(super) fn set_justifying_votes(&mut self, votes: Arc<[Signed<Vote>]>) {
-        self.grounds = votes;
+        self.justifying_prevotes = votes;
     }
 }
 
@@ -89,7 +89,7 @@ impl Promise {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// Voting state for the current height.
-    pub promise: Promise,
+    pub promise: VotingState,
     /// The decided blocks with their proofs, starting at height 1.
     pub chain: Vector<Arc<Commit>>,
 }
@@ -98,7 +98,7 @@ pub struct Stable {
 #[derive(Clone, Debug)]
 pub enum Delta {
     /// Replaces the voting state.
-    Promise(Promise),
+    Promise(VotingState),
     /// Appends a decided block and its proof to the chain.
     Decided(Arc<Commit>),
 }
@@ -146,7 +146,7 @@ pub struct State {
 
     // Consensus state for the height being decided.
     /// The validator's own votes and lock.
-    pub promise: Promise,
+    pub voting_state: VotingState,
     /// The current round.
     pub round: u64,
     /// The step (propose, prevote or precommit) that the validator has reached in the current
@@ -195,7 +195,7 @@ impl State {
             chain: Vector::new(),
             slots: 0,
             store: Store::default(),
-            promise: Promise { height: 1, ..Promise::default() },
+            voting_state: VotingState { height: 1, ..VotingState::default() },
             round: 0,
             phase: Phase::Propose,
             begun: false,
@@ -269,13 +269,13 @@ impl State {
 
     /// Returns the round of the lock and the locked block's hash.
     pub fn locked(&self) -> Option<(u64, BlockId)> {
-        self.promise.locked.as_ref().map(|(round, block)| (*round, block.id()))
+        self.voting_state.locked.as_ref().map(|(round, block)| (*round, block.id()))
     }
 
     /// Returns the last round of this height in which the validator saw a quorum prevote a proposed
     /// block (`validRound` in the paper).
     pub fn valid_round(&self) -> Option<u64> {
-        self.promise.valid.as_ref().map(|(round, _)| *round)
+        self.voting_state.valid.as_ref().map(|(round, _)| *round)
     }
 
     /// Returns the proposals and votes of `round` for modification, creating the entry if
@@ -307,7 +307,7 @@ impl State {
 /// maps each validator to its round or height. With a `count` of `f + 1`, the result has been
 /// reached by at least one honest validator.
 pub fn highest_reached(progress: &BTreeMap<u16, u64>, count: u16) -> Option<u64> {
-    let mut descending: smallvec::SmallVec<[u64; 16]> = progress.values().copied().collect();
+    let mut descending: smallvec::SmallVec<u64, 16> = progress.values().copied().collect();
     descending.sort_unstable_by(|a, b| b.cmp(a));
     descending.get(usize::from(count).checked_sub(1)?).copied()
 }

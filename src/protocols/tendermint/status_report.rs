@@ -31,7 +31,7 @@ impl Tendermint {
     /// the contents of the store.
     pub(super) fn node_report(&self, state: &State, rows: usize) -> Report {
         let proposer = Address::Node(self.proposer(state.height(), state.round));
-        let valid = state.promise.valid.as_ref().map(|(round, block)| (*round, block.id()));
+        let valid = state.voting_state.valid.as_ref().map(|(round, block)| (*round, block.id()));
         let mut lines = vec![
             ("height", state.height().to_string()),
             ("round", format!("{}, proposer {proposer}", state.round)),
@@ -65,7 +65,7 @@ impl Tendermint {
         let wait = *self.round_timeout(state.round).end();
         match state.phase {
             Phase::Propose => format!("propose: waiting up to {wait} for a proposal"),
-            phase => phase.word().to_owned(),
+            phase => phase.name().to_owned(),
         }
     }
 

@@ -333,7 +333,7 @@ fn forged_votes_are_self_signed_and_corrupted_votes_fail_verification() {
     let mine = block(1);
     let state = State::new(4);
     let honest = Message::Vote(sign(ME, vote(VoteKind::Prevote, 0, Some(&mine), None)));
-    for lie_kind in [LieKind::Contrary, LieKind::Value] {
+    for lie_kind in [LieKind::Opposite, LieKind::Value] {
         let byzantine = ByzantineSigner::new(ME, lie_kind, Vec::new());
         let lie = byzantine::forge(&state, &honest, &byzantine).expect("it has words for a vote");
         let Message::Vote(signed) = &lie else { panic!("{lie:?}") };
@@ -341,7 +341,7 @@ fn forged_votes_are_self_signed_and_corrupted_votes_fail_verification() {
         assert_ne!(lie, honest);
     }
     let other = Message::Vote(sign(Address::Node(1), vote(VoteKind::Prevote, 0, None, None)));
-    let byzantine = ByzantineSigner::new(ME, LieKind::Contrary, Vec::new());
+    let byzantine = ByzantineSigner::new(ME, LieKind::Opposite, Vec::new());
     assert_eq!(byzantine::forge(&state, &other, &byzantine), None);
     let mut msg = honest;
     assert!(Tendermint::flip(Flip::Msg(&mut msg), 3));

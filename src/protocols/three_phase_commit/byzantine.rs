@@ -13,11 +13,11 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
     Some(match (signer.lie_kind(), *msg) {
         // A Byzantine node of kind `Contrary` reports the opposite outcome, vote or phase.
-        (LieKind::Contrary, Message::Outcome(transaction, commit)) => {
+        (LieKind::Opposite, Message::Outcome(transaction, commit)) => {
             Message::Outcome(transaction, !commit)
         }
-        (LieKind::Contrary, Message::Vote(transaction, yes)) => Message::Vote(transaction, !yes),
-        (LieKind::Contrary, Message::StateReply(transaction, ballot, condition)) => {
+        (LieKind::Opposite, Message::Vote(transaction, yes)) => Message::Vote(transaction, !yes),
+        (LieKind::Opposite, Message::StateReply(transaction, ballot, condition)) => {
             let condition = match condition {
                 Condition::Operational(phase) => Condition::Operational(opposite_phase(phase)),
                 Condition::Recovering(phase) => Condition::Recovering(opposite_phase(phase)),

@@ -47,7 +47,7 @@ impl Step<'_> {
             return self.out.ignore(Reason::InProgress);
         }
         // Limit the number of open transactions, and of clients (`is_served`).
-        if self.state.drives.len() >= ACTIVE_MAX || !is_served(call) {
+        if self.state.undecided.len() >= ACTIVE_MAX || !is_served(call) {
             return self.out.ignore(Reason::Full);
         }
         self.begin(call, Write { key, value });
@@ -67,7 +67,7 @@ impl Step<'_> {
     /// coordinator was down.
     fn has_undecided_attempt(&self, call: CallId) -> bool {
         let attempts = CallId { attempt: 0, ..call }..=CallId { attempt: u16::MAX, ..call };
-        self.state.drives.range(attempts.clone()).next().is_some()
+        self.state.undecided.range(attempts.clone()).next().is_some()
             || self.state.recovering.range(attempts).next().is_some()
     }
 
@@ -76,7 +76,7 @@ impl Step<'_> {
     /// coordinator asks them for the outcome of each logged transaction that is still undecided.
     fn begin(&mut self, transaction: CallId, write: Write) {
         self.out.react(Reaction::BeginsTransaction);
-        self.state.drives.insert(transaction, CoordinatorState::Voting(BTreeSet::new()));
+        self.state.undecided.insert(transaction, CoordinatorState::Voting(BTreeSet::new()));
         self.out.note(ProtocolEvent::TransactionBegan {
             transaction,
             participants: self.config.participant_count(),
@@ -92,7 +92,8 @@ impl Step<'_> {
     pub(super) fn on_vote(&mut self, node: u16, transaction: CallId, yes: bool) {
         let needed = usize::from(self.config.participant_count());
         // If the voting is over, treat a late vote as a request for the outcome.
-        let Some(CoordinatorState::Voting(voters)) = self.state.drives.get_mut(&transaction) else {
+        let Some(CoordinatorState::Voting(voters)) = self.state.undecided.get_mut(&transaction)
+        else {
             return self.on_decision_request(node, transaction);
         };
         if !yes {
@@ -105,7 +106,7 @@ impl Step<'_> {
             return;
         }
 
-        self.state.drives.insert(transaction, CoordinatorState::PreCommitting(BTreeSet::new()));
+        self.state.undecided.insert(transaction, CoordinatorState::PreCommitting(BTreeSet::new()));
         self.out.disarm(Timer::Votes(transaction));
         for node in self.config.participants() {
             self.send(node, Message::PreCommit(transaction, COORDINATOR_ROUND));
@@ -116,7 +117,8 @@ impl Step<'_> {
     /// Aborts on a vote timeout. No `PreCommit` has been sent, so no participant can have
     /// committed.
     pub(super) fn on_vote_timeout(&mut self, transaction: CallId) {
-        let Some(CoordinatorState::Voting(voters)) = self.state.drives.get(&transaction).cloned()
+        let Some(CoordinatorState::Voting(voters)) =
+            self.state.undecided.get(&transaction).cloned()
         else {
             return;
         };
@@ -126,7 +128,8 @@ impl Step<'_> {
 
     /// Commits once all participants have acknowledged `PreCommit`.
     pub(super) fn on_pre_ack(&mut self, node: u16, transaction: CallId) {
-        let Some(CoordinatorState::PreCommitting(acked)) = self.state.drives.get_mut(&transaction)
+        let Some(CoordinatorState::PreCommitting(acked)) =
+            self.state.undecided.get_mut(&transaction)
         else {
             return self.out.ignore(Reason::NotWaiting);
         };
@@ -141,7 +144,7 @@ impl Step<'_> {
     /// and will ask for the outcome after it restarts.
     pub(super) fn on_pre_ack_timeout(&mut self, transaction: CallId) {
         let Some(CoordinatorState::PreCommitting(acked)) =
-            self.state.drives.get(&transaction).cloned()
+            self.state.undecided.get(&transaction).cloned()
         else {
             return;
         };
@@ -174,13 +177,13 @@ impl Step<'_> {
         if all_know {
             return;
         }
-        self.state.telling.insert(transaction, acked);
+        self.state.awaiting_acks.insert(transaction, acked);
         self.send_outcome(transaction);
     }
 
     /// Records an outcome, decided either here or by a backup coordinator.
     pub(super) fn record_outcome(&mut self, transaction: CallId, commit: bool) {
-        let was_coordinating = self.state.drives.remove(&transaction).is_some();
+        let was_coordinating = self.state.undecided.remove(&transaction).is_some();
         let was_recovering = self.state.recovering.remove(&transaction).is_some();
         self.out.disarm(Timer::Decision(transaction));
         // This node is not waiting for the outcome, so only check it against the recorded one.
@@ -209,31 +212,31 @@ impl Step<'_> {
             KnownOutcome::Committed => true,
             KnownOutcome::Aborted => false,
             KnownOutcome::Forgotten | KnownOutcome::Nothing => {
-                self.state.telling.remove(&transaction);
+                self.state.awaiting_acks.remove(&transaction);
                 return;
             }
         };
 
-        let Some(acked) = self.state.telling.get(&transaction) else { return };
+        let Some(acked) = self.state.awaiting_acks.get(&transaction) else { return };
         for node in self.config.participants().filter(|node| !acked.contains(node)) {
             self.out.send(Address::Node(node), Message::Outcome(transaction, commit));
         }
         if self.config.spec.acks {
             self.out.arm(Timer::Acks(transaction), self.config.spec.reply_timeout.0.clone());
         } else {
-            self.state.telling.remove(&transaction);
+            self.state.awaiting_acks.remove(&transaction);
         }
     }
 
     /// Counts an ack of the outcome, and stops resending once all participants have sent one.
     pub(super) fn on_ack(&mut self, node: u16, transaction: CallId) {
-        let Some(acked) = self.state.telling.get_mut(&transaction) else {
+        let Some(acked) = self.state.awaiting_acks.get_mut(&transaction) else {
             return self.out.ignore(Reason::NotWaiting);
         };
         acked.insert(node);
         self.out.count(Counted::Acks, acked.len(), self.config.participant_count());
         if acked.len() == usize::from(self.config.participant_count()) {
-            self.state.telling.remove(&transaction);
+            self.state.awaiting_acks.remove(&transaction);
             self.out.disarm(Timer::Acks(transaction));
         }
     }
@@ -241,7 +244,7 @@ impl Step<'_> {
     /// Handles a `StateRequest` from a backup coordinator. Replies with the outcome if there is
     /// one; otherwise stops coordinating and waits for the backup's decision.
     pub(super) fn on_takeover(&mut self, node: u16, transaction: CallId) {
-        let was_coordinating = self.state.drives.remove(&transaction).is_some();
+        let was_coordinating = self.state.undecided.remove(&transaction).is_some();
         if was_coordinating {
             self.out.react(Reaction::YieldsToBackup);
             self.out.disarm(Timer::Votes(transaction));

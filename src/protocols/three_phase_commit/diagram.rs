@@ -13,14 +13,14 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let protocol = states.protocol();
     let coordinator = protocol.spec.coordinator.node()?;
     let coordinator_state = states.state(coordinator);
-    let undecided = &coordinator_state.drives;
+    let undecided = &coordinator_state.undecided;
     let transactions = Transactions {
         coordinator,
         undecided: undecided.keys().copied().collect(),
         progress: &|transaction| progress_cell(protocol, coordinator_state, transaction),
         reported_outcomes: coordinator_state.reported_outcomes(),
         records: &|node| &states.state(node).records,
-        deferred_events: &|node| &states.state(node).unsaid,
+        deferred_events: &|node| &states.state(node).deferred_events,
         describe_recovery: &|transaction| describe_takeover(moment, transaction),
         rule: "A pre-commit says that all voted yes, so participants can finish without the \
                coordinator.",
@@ -34,7 +34,7 @@ fn progress_cell(
     coordinator: &State,
     transaction: CallId,
 ) -> Option<Cell> {
-    let (replies, label) = match coordinator.drives.get(&transaction)? {
+    let (replies, label) = match coordinator.undecided.get(&transaction)? {
         CoordinatorState::Voting(voters) => (voters, "yes votes"),
         CoordinatorState::PreCommitting(acked) => (acked, "acks"),
     };
@@ -45,7 +45,7 @@ fn progress_cell(
 /// Names the participants that act as the transaction's backup coordinator, if any.
 fn describe_takeover(moment: &Moment<'_>, transaction: CallId) -> Option<String> {
     let states = moment.states::<ThreePhaseCommit>()?;
-    let is_backup = |node: &u16| states.state(*node).leads.contains_key(&transaction);
+    let is_backup = |node: &u16| states.state(*node).backup_coordinators.contains_key(&transaction);
     let backups: Vec<u16> = moment.correct_nodes().filter(is_backup).collect();
     (!backups.is_empty()).then(|| nodes_that(&backups, ["takes over.", "take over."]))
 }

@@ -104,5 +104,5 @@ fn contents(message: &dyn Any) -> Option<Contents<'_>> {
 
 fn is_saving_outcome(moment: &Moment<'_>, node: u16, transaction: CallId) -> bool {
     let Some(states) = moment.states::<super::ThreePhaseCommit>() else { return false };
-    states.state(node).unsaid.contains_outcome(transaction)
+    states.state(node).deferred_events.contains_outcome(transaction)
 }

@@ -80,8 +80,6 @@ use super::common::transaction_participant::{
 };
 use super::two_phase_commit::require_cluster_node;
 use super::{Entry, InvalidSetting, ProtocolSpec};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_three_phase_commit::*;
 use crate::sim::{
     Address, ByzantineSigner, CallId, Enumerable, Event, Flip, MessageSummary, NodeStatus, Op,
     Outbox, Outcome, Protocol, ProtocolEvent, Reason, Report, Role, Span, SpanRange, Terminology,
@@ -104,7 +102,8 @@ pub struct ThreePhaseCommitSpec {
     pub decision_timeout: SpanRange,
     /// How much longer each participant waits than the previous one before it takes over as backup
     /// coordinator, so that they do not all take over at once.
-    pub turn: Span,
+    #[serde(rename = "turn")]
+    pub takeover_stagger: Span,
     /// Whether participants acknowledge the outcome. A transaction takes 6n messages with acks and
     /// 5n without.
     pub acks: bool,
@@ -119,7 +118,7 @@ impl Default for ThreePhaseCommitSpec {
             vote_timeout: SpanRange::millis(100, 150),
             reply_timeout: SpanRange::millis(100, 150),
             decision_timeout: SpanRange::millis(300, 350),
-            turn: Span::millis(150),
+            takeover_stagger: Span::millis(150),
             acks: true,
             idempotency: true,
         }
@@ -129,15 +128,15 @@ impl Default for ThreePhaseCommitSpec {
 /// Three-phase commit's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "three-phase-commit",
-    also: &["3pc"],
+    aliases: &["3pc"],
     title: "two-phase commit with a pre-commit round, so that a coordinator crash does not block",
-    bears: "any crash, including the coordinator's, if message delays are bounded: the surviving \
+    tolerates: "any crash, including the coordinator's, if message delays are bounded: the surviving \
             nodes reach the same decision",
-    breaks: "a partition, or a delay beyond its timeouts, while only some participants are \
+    fails_under: "a partition, or a delay beyond its timeouts, while only some participants are \
              pre-committed: one side commits and the other aborts",
-    ordinary: "Participants vote, then pre-commit, and only then commit. If the coordinator \
+    introduction: "Participants vote, then pre-commit, and only then commit. If the coordinator \
                crashes, the survivors can decide without it.",
-    words: Terminology {
+    terminology: Terminology {
         length: "transactions",
         decided: "committed",
         card: "in doubt",
@@ -145,12 +144,12 @@ pub static ENTRY: Entry = Entry {
     },
     source: "Skeen, SIGMOD 1981; Bernstein, Hadzilacos and Goodman 1987",
     nodes: 2..=1_000,
-    lies: [
+    byzantine_behaviours: [
         "Abort for Commit and no for yes: this violates atomicity",
         "as coordinator, a different value to write",
         "a yes vote after it aborted, and that it knows nothing beyond its vote",
     ],
-    judged: super::two_phase_commit::ENTRY.judged,
+    properties: super::two_phase_commit::ENTRY.properties,
     messages: &[
         &PREPARE,
         &VOTE_YES,
@@ -180,7 +179,7 @@ impl ThreePhaseCommitSpec {
         super::check_timer_range("vote_timeout", &self.vote_timeout)?;
         super::check_timer_range("reply_timeout", &self.reply_timeout)?;
         super::check_timer_range("decision_timeout", &self.decision_timeout)?;
-        super::check_timer("turn", self.turn)?;
+        super::check_timer("turn", self.takeover_stagger)?;
         let longest = (*self.vote_timeout.0.end()).max(*self.reply_timeout.0.end());
         let decision = *self.decision_timeout.0.start();
         if decision > longest {
@@ -226,7 +225,7 @@ pub struct Stable {
     pub begun: OrdSet<CallId>,
     /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
     /// by request ID, with the attempt number set to 0.
-    pub told: Outcomes,
+    pub reported_outcomes: Outcomes,
 }
 
 /// A change to the durable state.
@@ -278,19 +277,19 @@ pub struct State {
     /// For each transaction in doubt, the latest round that this participant has joined. Each
     /// takeover by a backup coordinator starts a new round, and messages from earlier rounds are
     /// rejected.
-    pub obeyed: OrdMap<CallId, Ballot>,
+    pub joined_rounds: OrdMap<CallId, Ballot>,
     /// Transactions for which this participant is the backup coordinator.
-    pub leads: OrdMap<CallId, BackupCoordinator>,
+    pub backup_coordinators: OrdMap<CallId, BackupCoordinator>,
 
     // State used only by the coordinator.
     /// Undecided transactions that this node coordinates.
-    pub drives: OrdMap<CallId, CoordinatorState>,
+    pub undecided: OrdMap<CallId, CoordinatorState>,
     /// Decided transactions that still await acks, each with the participants that have
     /// acknowledged.
-    pub telling: OrdMap<CallId, BTreeSet<u16>>,
+    pub awaiting_acks: OrdMap<CallId, BTreeSet<u16>>,
     /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
     /// by request ID, with the attempt number set to 0.
-    pub told: Outcomes,
+    pub reported_outcomes: Outcomes,
     /// Participants suspected of having crashed.
     pub suspected: BTreeSet<Address>,
 
@@ -301,17 +300,17 @@ pub struct State {
     pub recovering: OrdMap<CallId, BTreeMap<u16, Phase>>,
     /// Trace events for votes and outcomes, held back until the corresponding disk write is
     /// durable.
-    pub unsaid: DeferredEvents,
+    pub deferred_events: DeferredEvents,
 }
 
 impl State {
     /// Returns the outcomes that the coordinator has reported to clients, by request ID.
     const fn reported_outcomes(&self) -> &Outcomes {
-        &self.told
+        &self.reported_outcomes
     }
 
     const fn reported_outcomes_mut(&mut self) -> &mut Outcomes {
-        &mut self.told
+        &mut self.reported_outcomes
     }
 }
 
@@ -440,7 +439,7 @@ impl Step<'_> {
 
     /// Reports a vote or an outcome to the trace once the disk write `write_id` is durable.
     fn report_when_durable(&mut self, write_id: WriteId, event: ProtocolEvent) {
-        self.state.unsaid.defer(write_id, event);
+        self.state.deferred_events.defer(write_id, event);
     }
 
     /// Reports a received outcome to the trace if it contradicts the one that this node recorded.
@@ -471,7 +470,7 @@ impl Protocol for ThreePhaseCommit {
 
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Self>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
-        let Stable { records, begun, told } = disk.cloned().unwrap_or_default();
+        let Stable { records, begun, reported_outcomes } = disk.cloned().unwrap_or_default();
         // After a restart, this node must ask for the outcome of each transaction that it had voted
         // for or, as coordinator, had begun.
         let in_doubt = records.prepared.keys().chain(&begun).copied();
@@ -480,13 +479,13 @@ impl Protocol for ThreePhaseCommit {
             recovering: in_doubt.map(|transaction| (transaction, BTreeMap::new())).collect(),
             locks: Locks::of(&records),
             records,
-            obeyed: OrdMap::new(),
-            leads: OrdMap::new(),
-            drives: OrdMap::new(),
-            telling: OrdMap::new(),
-            told,
+            joined_rounds: OrdMap::new(),
+            backup_coordinators: OrdMap::new(),
+            undecided: OrdMap::new(),
+            awaiting_acks: OrdMap::new(),
+            reported_outcomes,
             suspected: BTreeSet::new(),
-            unsaid: DeferredEvents::default(),
+            deferred_events: DeferredEvents::default(),
         };
 
         let role = if self.is_coordinator(me) { Role::Coordinator } else { Role::Participant };
@@ -498,7 +497,7 @@ impl Protocol for ThreePhaseCommit {
     /// Emits, after a restart, the outcome events that the crashed node was still holding back
     /// although their disk writes survived.
     fn report_kept_writes(&self, crashed: &State, up_to: WriteId, out: &mut Outbox<Self>) {
-        crashed.unsaid.note_outcomes(up_to, out);
+        crashed.deferred_events.note_outcomes(up_to, out);
     }
 
     fn step(&self, state: &mut State, event: Event<Self>, out: &mut Outbox<Self>) {
@@ -512,7 +511,7 @@ impl Protocol for ThreePhaseCommit {
             Event::Timeout(Timer::States(transaction)) => step.decide_as_backup(transaction),
             Event::Request { call, op } => step.on_request(call, op),
             // Emit the trace events that were waiting for this disk write.
-            Event::Saved(write_id) => step.state.unsaid.emit_durable(write_id, step.out),
+            Event::Saved(write_id) => step.state.deferred_events.emit_durable(write_id, step.out),
         }
     }
 
@@ -527,7 +526,7 @@ impl Protocol for ThreePhaseCommit {
             Delta::Decide(transaction, commit) => {
                 stable.begun.remove(&transaction);
                 stable.records.outcomes.remember(transaction, commit);
-                let reported_outcomes = &mut stable.told;
+                let reported_outcomes = &mut stable.reported_outcomes;
                 reported_outcomes.remember(request_id(transaction), commit);
             }
         }
@@ -542,21 +541,21 @@ impl Protocol for ThreePhaseCommit {
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
-        let mut undecided = state.drives.keys().chain(state.recovering.keys());
+        let mut undecided = state.undecided.keys().chain(state.recovering.keys());
         if undecided.any(|transaction| state.records.outcomes.contains(*transaction)) {
             return Some("a decided transaction does not begin again");
         }
         let participants = usize::from(self.participant_count());
-        if state.telling.values().any(|acked| acked.len() >= participants) {
+        if state.awaiting_acks.values().any(|acked| acked.len() >= participants) {
             return Some("the coordinator waits only for acks that are missing");
         }
-        for (transaction, backup) in &state.leads {
+        for (transaction, backup) in &state.backup_coordinators {
             if !state.records.prepared.contains_key(transaction)
                 || state.recovering.contains_key(transaction)
             {
                 return Some("a backup coordinator is in doubt, and has not restarted");
             }
-            if state.obeyed.get(transaction) != Some(&backup.ballot) {
+            if state.joined_rounds.get(transaction) != Some(&backup.ballot) {
                 return Some("a backup coordinator leads the latest round that it has joined");
             }
         }

@@ -92,7 +92,7 @@ impl Step<'_> {
     /// all take over at once.
     pub(super) fn arm_decision_timer(&mut self, transaction: CallId) {
         let turns = u64::from(self.participant_index());
-        let delay = Span(self.config.spec.turn.0.saturating_mul(turns));
+        let delay = Span(self.config.spec.takeover_stagger.0.saturating_mul(turns));
         let base = &self.config.spec.decision_timeout.0;
         self.out.arm(Timer::Decision(transaction), *base.start() + delay..=*base.end() + delay);
     }
@@ -133,15 +133,20 @@ impl Step<'_> {
 
     /// Returns the latest round of a transaction that this participant has joined.
     pub(super) fn joined_round(&self, transaction: CallId) -> Ballot {
-        self.state.obeyed.get(&transaction).copied().unwrap_or(COORDINATOR_ROUND)
+        self.state.joined_rounds.get(&transaction).copied().unwrap_or(COORDINATOR_ROUND)
     }
 
     /// Joins round `ballot` of a transaction, and from then on ignores coordinators of earlier
     /// rounds. If this participant was leading an earlier round as backup coordinator, it stops.
     pub(super) fn join_round(&mut self, transaction: CallId, ballot: Ballot) {
-        self.state.obeyed.insert(transaction, ballot);
-        if self.state.leads.get(&transaction).is_some_and(|backup| backup.ballot < ballot) {
-            self.state.leads.remove(&transaction);
+        self.state.joined_rounds.insert(transaction, ballot);
+        if self
+            .state
+            .backup_coordinators
+            .get(&transaction)
+            .is_some_and(|backup| backup.ballot < ballot)
+        {
+            self.state.backup_coordinators.remove(&transaction);
             self.out.disarm(Timer::States(transaction));
         }
     }
@@ -151,7 +156,7 @@ impl Step<'_> {
     pub(super) fn on_outcome(&mut self, node: u16, transaction: CallId, commit: bool) {
         if self.state.records.prepared.contains_key(&transaction) {
             self.out.react(Reaction::Applies { commit });
-            let was_backup = self.state.leads.remove(&transaction).is_some();
+            let was_backup = self.state.backup_coordinators.remove(&transaction).is_some();
             self.apply_outcome(transaction, commit);
             // Other participants may be waiting for this backup coordinator, so pass the outcome
             // on.
@@ -181,7 +186,7 @@ impl Step<'_> {
         let write_id = self.out.save(Delta::Records(change));
         self.report_when_durable(write_id, ProtocolEvent::TransactionEnded { transaction, commit });
 
-        self.state.obeyed.remove(&transaction);
+        self.state.joined_rounds.remove(&transaction);
         self.state.recovering.remove(&transaction);
         self.out.disarm(Timer::Decision(transaction));
         self.out.disarm(Timer::States(transaction));

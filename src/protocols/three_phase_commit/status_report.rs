@@ -18,7 +18,7 @@ impl ThreePhaseCommit {
         }
         let reported_outcomes = state.reported_outcomes();
         let (finished, _committed) = reported_outcomes.counts();
-        let in_progress = &state.drives;
+        let in_progress = &state.undecided;
         let undecided = in_progress.len() + state.recovering.len();
         NodeStatus {
             role: Role::Coordinator,
@@ -41,7 +41,7 @@ impl ThreePhaseCommit {
 
         let mut rows = state.records.rows(&state.locks);
         // List the transactions that this participant has taken over as backup coordinator.
-        let taken_over = &state.leads;
+        let taken_over = &state.backup_coordinators;
         for (transaction, backup) in taken_over.iter().take(TRANSACTIONS_LISTED_MAX) {
             let progress = self.describe_termination(backup);
             rows.push((
@@ -68,7 +68,7 @@ impl ThreePhaseCommit {
     }
 
     fn coordinator_rows(&self, state: &State) -> Vec<(&'static str, String)> {
-        let undecided = &state.drives;
+        let undecided = &state.undecided;
         let mut rows = vec![
             ("waiting for", self.describe_wait(state)),
             ("undecided", undecided.len().to_string()),
@@ -92,8 +92,8 @@ impl ThreePhaseCommit {
 
     fn describe_wait(&self, state: &State) -> String {
         let spec = &self.spec;
-        let has_undecided = !state.drives.is_empty();
-        let awaits_outcome_acks = !state.telling.is_empty();
+        let has_undecided = !state.undecided.is_empty();
+        let awaits_outcome_acks = !state.awaiting_acks.is_empty();
         if has_undecided {
             format!(
                 "votes (timeout {}), replies (timeout {})",

@@ -43,9 +43,9 @@ impl Step<'_> {
         self.out.note(ProtocolEvent::Other("takes over", [transaction.key(), u64::from(ballot)]));
         self.out
             .decide_on(transaction, DecisionKind::StartsTermination(self.config.spec.coordinator));
-        self.state.obeyed.insert(transaction, ballot);
+        self.state.joined_rounds.insert(transaction, ballot);
         let backup = BackupCoordinator { ballot, states: BTreeMap::new(), spread: None };
-        self.state.leads.insert(transaction, backup);
+        self.state.backup_coordinators.insert(transaction, backup);
 
         self.send_to_others(Message::StateRequest(transaction, ballot));
         self.out.arm(Timer::States(transaction), self.config.spec.reply_timeout.0.clone());
@@ -98,7 +98,7 @@ impl Step<'_> {
     /// The original coordinator gets no reply.
     pub(super) fn reject_earlier_round(&mut self, node: u16, transaction: CallId, phase: Phase) {
         self.out.ignore(Reason::Superseded);
-        if let Some(&joined) = self.state.obeyed.get(&transaction)
+        if let Some(&joined) = self.state.joined_rounds.get(&transaction)
             && !self.config.is_coordinator(node)
         {
             self.send(
@@ -116,7 +116,7 @@ impl Step<'_> {
         ballot: Ballot,
         condition: Condition,
     ) {
-        let Some(backup) = self.state.leads.get_mut(&transaction) else {
+        let Some(backup) = self.state.backup_coordinators.get_mut(&transaction) else {
             return self.out.ignore(Reason::NotWaiting);
         };
         if backup.ballot < ballot {
@@ -140,7 +140,12 @@ impl Step<'_> {
     /// their state.
     fn terminate_if_all_replied(&mut self, transaction: CallId) {
         let others = usize::from(self.config.participant_count()) - 1;
-        if self.state.leads.get(&transaction).is_some_and(|backup| backup.states.len() >= others) {
+        if self
+            .state
+            .backup_coordinators
+            .get(&transaction)
+            .is_some_and(|backup| backup.states.len() >= others)
+        {
             self.decide_as_backup(transaction);
         }
     }
@@ -151,7 +156,7 @@ impl Step<'_> {
     /// It is called again if the backup's own `PreCommit` times out. It then treats the silent
     /// participants as crashed and commits.
     pub(super) fn decide_as_backup(&mut self, transaction: CallId) {
-        let Some(backup) = self.state.leads.get(&transaction) else { return };
+        let Some(backup) = self.state.backup_coordinators.get(&transaction) else { return };
         let Some(prepared) = self.state.records.prepared.get(&transaction) else { return };
         if backup.has_sent_pre_commit() {
             return self.finish_termination(transaction, COMMITTED);
@@ -183,7 +188,7 @@ impl Step<'_> {
     /// Sends `PreCommit` to the participants that are not yet pre-committed, and waits only for
     /// them.
     fn pre_commit_as_backup(&mut self, transaction: CallId, participants: BTreeSet<u16>) {
-        let Some(backup) = self.state.leads.get_mut(&transaction) else { return };
+        let Some(backup) = self.state.backup_coordinators.get_mut(&transaction) else { return };
         for node in &participants {
             self.out.send(Address::Node(*node), Message::PreCommit(transaction, backup.ballot));
         }
@@ -199,8 +204,11 @@ impl Step<'_> {
         transaction: CallId,
         ballot: Ballot,
     ) {
-        let Some(backup) =
-            self.state.leads.get_mut(&transaction).filter(|backup| backup.ballot == ballot)
+        let Some(backup) = self
+            .state
+            .backup_coordinators
+            .get_mut(&transaction)
+            .filter(|backup| backup.ballot == ballot)
         else {
             return self.out.ignore(Reason::NotWaiting);
         };
@@ -214,7 +222,7 @@ impl Step<'_> {
 
     fn finish_termination(&mut self, transaction: CallId, commit: bool) {
         self.out.decide_on(transaction, DecisionKind::Terminates { commit });
-        self.state.leads.remove(&transaction);
+        self.state.backup_coordinators.remove(&transaction);
         self.apply_outcome(transaction, commit);
         self.broadcast_outcome(transaction, commit);
     }
@@ -283,7 +291,7 @@ impl Step<'_> {
     fn is_undecided(&self, transaction: CallId) -> bool {
         let state = &self.state;
         state.records.prepared.contains_key(&transaction)
-            || state.drives.contains_key(&transaction)
+            || state.undecided.contains_key(&transaction)
             || state.recovering.contains_key(&transaction)
     }
 

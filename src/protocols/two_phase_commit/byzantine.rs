@@ -9,10 +9,10 @@ use crate::sim::{Flip, LieKind};
 pub(super) fn forge(msg: &Message, lie_kind: LieKind, is_coordinator: bool) -> Option<Message> {
     Some(match (lie_kind, *msg) {
         // A Byzantine node of kind `Contrary` reports the opposite outcome or vote.
-        (LieKind::Contrary, Message::Outcome(transaction, commit)) => {
+        (LieKind::Opposite, Message::Outcome(transaction, commit)) => {
             Message::Outcome(transaction, !commit)
         }
-        (LieKind::Contrary, Message::Vote(transaction, yes)) => Message::Vote(transaction, !yes),
+        (LieKind::Opposite, Message::Vote(transaction, yes)) => Message::Vote(transaction, !yes),
         // A Byzantine coordinator asks participants to write a value that the client never sent.
         (LieKind::Value, Message::Prepare(transaction, mut write)) => {
             write.value += FALSE_VALUE;

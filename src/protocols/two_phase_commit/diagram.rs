@@ -19,7 +19,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         progress: &|transaction| coordinator_progress(protocol, state, transaction),
         reported_outcomes: state.reported_outcomes(),
         records: &|node| &states.state(node).records,
-        deferred_events: &|node| &states.state(node).unsaid,
+        deferred_events: &|node| &states.state(node).deferred_events,
         // Unlike in three-phase commit, the participants cannot replace a silent coordinator.
         describe_recovery: &|_| None,
         rule: "The coordinator commits only if every participant votes yes.",

@@ -117,7 +117,8 @@ pub struct TwoPhaseCommitSpec {
     pub heuristic_by: Option<Address>,
     /// Number of decision requests that a participant sends before it decides heuristically (at
     /// least 1).
-    pub heuristic_asks: u16,
+    #[serde(rename = "heuristic_asks")]
+    pub heuristic_after_requests: u16,
     /// Forces NO votes, for tests and lessons. With a value of 10, node `n2` votes NO on requests
     /// 2, 12, 22 and so on, and `n3` on requests 3, 13, 23. Zero disables this.
     pub refuses: u32,
@@ -136,7 +137,7 @@ impl Default for TwoPhaseCommitSpec {
             cooperative: true,
             heuristic: false,
             heuristic_by: None,
-            heuristic_asks: 5,
+            heuristic_after_requests: 5,
             refuses: 0,
             idempotency: true,
         }
@@ -146,16 +147,16 @@ impl Default for TwoPhaseCommitSpec {
 /// Two-phase commit's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "two-phase-commit",
-    also: &["2pc"],
+    aliases: &["2pc"],
     title: "atomic commit: one coordinator decides whether all nodes commit or all abort",
-    bears: "participants and coordinators that crash and restart with their logs, lost messages, \
+    tolerates: "participants and coordinators that crash and restart with their logs, lost messages, \
             partitions: no two nodes decide differently",
-    breaks: "a coordinator that crashes after the votes leaves participants blocked, holding their \
+    fails_under: "a coordinator that crashes after the votes leaves participants blocked, holding their \
              locks; a coordinator that loses its log or is Byzantine, or a heuristic decision, \
              violates atomicity",
-    ordinary: "For each write, the coordinator collects votes. It commits if all participants vote \
+    introduction: "For each write, the coordinator collects votes. It commits if all participants vote \
                yes, and aborts otherwise.",
-    words: Terminology {
+    terminology: Terminology {
         length: "transactions",
         decided: "committed",
         card: "in doubt",
@@ -163,12 +164,12 @@ pub static ENTRY: Entry = Entry {
     },
     source: "Gray 1978; Mohan, Lindsay and Obermarck 1986; Bernstein, Hadzilacos and Goodman 1987",
     nodes: 2..=1_000,
-    lies: [
+    byzantine_behaviours: [
         "Abort for Commit and no for yes: this violates atomicity",
         "as coordinator, a different value to write",
         "a yes vote after it aborted, and Abort after it voted yes or committed",
     ],
-    judged: &[
+    properties: &[
         "false suspicion",
         "in doubt",
         "AC1 agreement",
@@ -222,7 +223,7 @@ impl TwoPhaseCommitSpec {
         super::check_timer_range("vote_timeout", &self.vote_timeout)?;
         super::check_timer_range("decision_timeout", &self.decision_timeout)?;
         super::check_timer_range("ack_timeout", &self.ack_timeout)?;
-        super::check_range("heuristic_asks", u64::from(self.heuristic_asks), 1..=1_000)?;
+        super::check_range("heuristic_asks", u64::from(self.heuristic_after_requests), 1..=1_000)?;
         super::check_range("refuses", u64::from(self.refuses), 0..=1_000_000)
     }
 }
@@ -256,7 +257,7 @@ pub struct Stable {
     pub committed: OrdSet<CallId>,
     /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
     /// by request ID, with the attempt number set to 0.
-    pub told: Outcomes,
+    pub reported_outcomes: Outcomes,
 }
 
 /// A change to the durable state.
@@ -295,7 +296,7 @@ pub struct State {
     /// Locked keys and the reads waiting for them.
     pub locks: Locks,
     /// Number of decision timeouts so far for each transaction in doubt.
-    pub asked: OrdMap<CallId, u16>,
+    pub decision_timeouts: OrdMap<CallId, u16>,
 
     // State used only by the coordinator.
     /// Undecided transactions.
@@ -304,24 +305,24 @@ pub struct State {
     pub committed: OrdMap<CallId, BTreeSet<u16>>,
     /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
     /// by request ID, with the attempt number set to 0.
-    pub told: Outcomes,
+    pub reported_outcomes: Outcomes,
     /// Participants suspected because their votes timed out.
     pub suspected: BTreeSet<Address>,
 
     // State used by both the coordinator and participants.
     /// Trace events for votes and outcomes, held back until the corresponding disk write is
     /// durable.
-    pub unsaid: DeferredEvents,
+    pub deferred_events: DeferredEvents,
 }
 
 impl State {
     /// Returns the outcomes that the coordinator has reported to clients, by request ID.
     const fn reported_outcomes(&self) -> &Outcomes {
-        &self.told
+        &self.reported_outcomes
     }
 
     const fn reported_outcomes_mut(&mut self) -> &mut Outcomes {
-        &mut self.told
+        &mut self.reported_outcomes
     }
 }
 
@@ -416,7 +417,7 @@ impl Step<'_> {
 
     /// Adds `event` to the trace once the disk write `write_id` is durable.
     fn note_once_durable(&mut self, write_id: WriteId, event: ProtocolEvent) {
-        self.state.unsaid.defer(write_id, event);
+        self.state.deferred_events.defer(write_id, event);
     }
 }
 
@@ -431,17 +432,17 @@ impl Protocol for TwoPhaseCommit {
 
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Self>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
-        let Stable { records, committed, told } = disk.cloned().unwrap_or_default();
+        let Stable { records, committed, reported_outcomes } = disk.cloned().unwrap_or_default();
         let mut state = State {
             me,
             locks: Locks::of(&records),
             records,
-            asked: OrdMap::new(),
+            decision_timeouts: OrdMap::new(),
             active: OrdMap::new(),
             committed: committed.into_iter().map(|id| (id, BTreeSet::new())).collect(),
-            told,
+            reported_outcomes,
             suspected: BTreeSet::new(),
-            unsaid: DeferredEvents::default(),
+            deferred_events: DeferredEvents::default(),
         };
         let is_coordinator = self.is_coordinator(me);
         let role = if is_coordinator { Role::Coordinator } else { Role::Participant };
@@ -458,7 +459,7 @@ impl Protocol for TwoPhaseCommit {
     /// After a restart, adds to the trace the outcomes whose writes reached the disk, but which the
     /// node had not reported when it crashed.
     fn report_kept_writes(&self, crashed: &State, up_to: WriteId, out: &mut Outbox<Self>) {
-        crashed.unsaid.note_outcomes(up_to, out);
+        crashed.deferred_events.note_outcomes(up_to, out);
     }
 
     fn step(&self, state: &mut State, event: Event<Self>, out: &mut Outbox<Self>) {
@@ -470,7 +471,7 @@ impl Protocol for TwoPhaseCommit {
             Event::Timeout(Timer::Decision(transaction)) => step.on_decision_timeout(transaction),
             Event::Request { call, op } => step.on_request(call, op),
             // Emit the trace events that were waiting for this write.
-            Event::Saved(write_id) => step.state.unsaid.emit_durable(write_id, step.out),
+            Event::Saved(write_id) => step.state.deferred_events.emit_durable(write_id, step.out),
         }
     }
 
@@ -485,7 +486,7 @@ impl Protocol for TwoPhaseCommit {
                     stable.committed.insert(transaction);
                 }
                 stable.records.outcomes.remember(transaction, is_commit);
-                let reported_outcomes = &mut stable.told;
+                let reported_outcomes = &mut stable.reported_outcomes;
                 reported_outcomes.remember(request_id(transaction), is_commit);
             }
             Delta::Forget(transaction) => {

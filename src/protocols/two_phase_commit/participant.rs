@@ -125,7 +125,7 @@ impl Step<'_> {
         let write_id = self.out.save(Delta::Records(change));
         self.note_once_durable(write_id, ProtocolEvent::TransactionEnded { transaction, commit });
 
-        self.state.asked.remove(&transaction);
+        self.state.decision_timeouts.remove(&transaction);
         self.out.disarm(Timer::Decision(transaction));
         if let Some(write) = resolved_write {
             self.state.locks.unlock(write.key, &self.state.records.store, self.out);
@@ -138,14 +138,14 @@ impl Step<'_> {
         if !self.state.records.prepared.contains_key(&transaction) {
             return;
         }
-        let timeouts = self.state.asked.entry(transaction).or_insert(0);
+        let timeouts = self.state.decision_timeouts.entry(transaction).or_insert(0);
         *timeouts = timeouts.saturating_add(1);
 
         let spec = &self.config.spec;
         let me = Address::Node(self.state.me);
         let may_decide_alone = spec.heuristic && spec.heuristic_by.is_none_or(|node| node == me);
         // A heuristic decision: stop waiting and guess commit, at the risk of violating atomicity.
-        if may_decide_alone && *timeouts > spec.heuristic_asks {
+        if may_decide_alone && *timeouts > spec.heuristic_after_requests {
             self.out.note(ProtocolEvent::Other("commits heuristically", [transaction.key(), 0]));
             self.out.decide_on(transaction, DecisionKind::DecidesHeuristically(spec.coordinator));
             return self.apply_outcome(transaction, true);

@@ -37,7 +37,7 @@ impl TwoPhaseCommit {
 
     fn participant_report(&self, state: &State, rows: usize) -> Report {
         let mut lines = state.records.rows(&state.locks);
-        for (transaction, count) in state.asked.iter().take(TRANSACTIONS_LISTED_MAX) {
+        for (transaction, count) in state.decision_timeouts.iter().take(TRANSACTIONS_LISTED_MAX) {
             let name = transaction_name(*transaction);
             lines.push(("queries", format!("{count} for the outcome of {name}")));
         }

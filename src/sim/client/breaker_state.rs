@@ -13,7 +13,7 @@ pub enum Circuit {
 
 impl Circuit {
     /// Returns the state's display name.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Circuit::Closed => "closed",
             Circuit::Open => "open",

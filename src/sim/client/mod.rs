@@ -25,8 +25,6 @@ use super::event_and_timer_text::format_value;
 use super::protocol::service_events::CallFailure;
 use super::protocol::{MessageClass, MessageKind};
 use super::time::{Instant, Span};
-#[doc(hidden)]
-pub use crate::compat::types::sim_client::*;
 
 /// An operation on a key-value store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -275,9 +273,9 @@ pub enum HealthMessage {
     Saw(Sample),
     /// A monitor tells a client that a node is unhealthy. The status expires after the given
     /// duration unless it is renewed.
-    Ill(Address, Span),
+    Unhealthy(Address, Span),
     /// A monitor tells a client that a node is healthy again.
-    Well(Address),
+    Healthy(Address),
 }
 
 /// A ping.
@@ -305,7 +303,7 @@ pub static JUDGEMENT: MessageKind = MessageKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClientEvent {
     /// A health message arrived.
-    Heard {
+    HealthReport {
         /// The sender.
         from: Address,
         /// The health message.
@@ -333,7 +331,7 @@ pub enum ClientTimer {
     /// Fires when the client should send the next extra request of a traffic surge.
     Extra,
     /// Timeout of a single attempt.
-    Patience {
+    AttemptTimeout {
         /// Serial number of the request whose attempt times out.
         serial: u32,
     },
@@ -360,7 +358,7 @@ impl ClientTimer {
         match self {
             ClientTimer::Next => "next call",
             ClientTimer::Extra => "extra call",
-            ClientTimer::Patience { .. } => "attempt timeout",
+            ClientTimer::AttemptTimeout { .. } => "attempt timeout",
             ClientTimer::Retry { .. } => "retry",
             ClientTimer::Deadline { .. } => "deadline",
             ClientTimer::Probe { .. } => "probe timeout",
@@ -372,7 +370,7 @@ impl ClientTimer {
         let (kind, serial) = match self {
             ClientTimer::Next => (0, 0),
             ClientTimer::Extra => (1, 0),
-            ClientTimer::Patience { serial } => (2, serial),
+            ClientTimer::AttemptTimeout { serial } => (2, serial),
             ClientTimer::Retry { serial } => (3, serial),
             ClientTimer::Deadline { serial } => (4, serial),
             ClientTimer::Probe { serial } => (5, serial),
@@ -384,7 +382,9 @@ impl ClientTimer {
     pub const fn awaits(self) -> bool {
         matches!(
             self,
-            ClientTimer::Patience { .. } | ClientTimer::Deadline { .. } | ClientTimer::Probe { .. }
+            ClientTimer::AttemptTimeout { .. }
+                | ClientTimer::Deadline { .. }
+                | ClientTimer::Probe { .. }
         )
     }
 }
@@ -413,7 +413,7 @@ pub enum ClientReport {
         within: Span,
     },
     /// A monitor changed a node's health status. All nodes start as healthy.
-    Judged {
+    HealthChanged {
         /// The monitored node.
         node: Address,
         /// Whether the monitor now considers the node healthy.
@@ -445,7 +445,7 @@ pub enum ClientReport {
         outcome: Outcome,
     },
     /// A mechanism, such as a circuit breaker or retry budget, suppressed an attempt.
-    Spared {
+    Suppressed {
         /// The ID of the request, with the number of the suppressed attempt.
         call: CallId,
         /// Name of the fault-tolerance mechanism that suppressed the attempt, such as `retry
@@ -463,7 +463,7 @@ pub enum ClientReport {
     },
     /// The client timed out and abandoned a request. The request may or may not have taken effect,
     /// and may still do so.
-    GaveUp {
+    Abandoned {
         /// The request ID.
         call: CallId,
         /// The read or write whose outcome is unknown.
@@ -478,13 +478,13 @@ impl ClientReport {
             ClientReport::Called { call, .. }
             | ClientReport::Retried { call, .. }
             | ClientReport::Returned { call, .. }
-            | ClientReport::GaveUp { call, .. }
-            | ClientReport::Spared { call, .. }
+            | ClientReport::Abandoned { call, .. }
+            | ClientReport::Suppressed { call, .. }
             | ClientReport::Circuit { call, .. }
             | ClientReport::Avoided { call, .. } => Some(*call),
-            ClientReport::Saw(_) | ClientReport::Watches { .. } | ClientReport::Judged { .. } => {
-                None
-            }
+            ClientReport::Saw(_)
+            | ClientReport::Watches { .. }
+            | ClientReport::HealthChanged { .. } => None,
         }
     }
 }

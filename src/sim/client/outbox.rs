@@ -22,7 +22,7 @@ pub enum ClientEffect {
         op: Op,
     },
     /// Sends a health message.
-    Say {
+    SendHealthReport {
         /// The recipient.
         to: Address,
         /// The health message.
@@ -98,8 +98,8 @@ impl ClientOutbox {
     }
 
     /// Sends a health message.
-    pub fn say(&mut self, to: Address, health_message: HealthMessage) {
-        self.effects.push(ClientEffect::Say { to, aside: health_message });
+    pub fn send_health_report(&mut self, to: Address, health_message: HealthMessage) {
+        self.effects.push(ClientEffect::SendHealthReport { to, aside: health_message });
     }
 
     /// Arms a timer, or reschedules it if it is already armed.

@@ -4,7 +4,7 @@
 //!
 //! Injecting a fault is an `Input` that carries a `Plan`. The plan says when to apply each
 //! `FaultPrimitive`, and each primitive names its targets with a `NodeSelector`. For example,
-//! "crash the leader for 2 s" is a plan with `holds_for` set to 2 s and one step: `Power { node:
+//! "crash the leader for 2 s" is a plan with `duration` set to 2 s and one step: `Power { node:
 //! Leader, to: Down }`. To *resolve* a selector is to replace a description such as `Leader` with
 //! the addresses that match it at that moment.
 
@@ -13,8 +13,6 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::trigger::{Choice, Trigger};
-#[doc(hidden)]
-pub use crate::compat::types::sim_injection_fault_primitive::*;
 use crate::sim::address::Address;
 use crate::sim::kernel::faults::misconfiguration::Setting;
 use crate::sim::model::failure_domains::Domain;
@@ -116,9 +114,9 @@ pub enum Direction {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lie {
     /// Replaces the node's outgoing messages with forgeries, which `Protocol::forge` creates.
-    Tell {
+    Forge {
         /// How the messages are altered.
-        says: LieKind,
+        kind: LieKind,
         /// The peers that receive altered messages, or `None` for all peers.
         to: Option<NodeSelector>,
     },
@@ -163,7 +161,7 @@ pub enum CorruptionSite {
 
 impl CorruptionSite {
     /// Returns a phrase for the location, to be followed by a node's name: `in the memory of`.
-    pub const fn words(self) -> &'static str {
+    pub const fn phrase(self) -> &'static str {
         match self {
             CorruptionSite::Memory => "in the memory of",
             CorruptionSite::Disk => "on the disk of",
@@ -207,14 +205,14 @@ pub enum FaultPrimitive {
         /// The receiving ends of the impaired links.
         to: NodeSelector,
         /// The impairment applied to messages on these links.
-        fate: LinkImpairment,
+        impairment: LinkImpairment,
     },
     /// Drops a fraction of a node's outgoing or incoming messages at the node itself.
     Omit {
         /// The nodes that drop messages.
         node: NodeSelector,
         /// Whether outgoing or incoming messages are dropped.
-        way: Direction,
+        direction: Direction,
         /// Fraction of messages to drop.
         rate: Rate,
     },
@@ -230,14 +228,14 @@ pub enum FaultPrimitive {
         /// The nodes whose disks are affected.
         node: NodeSelector,
         /// Which disk writes survive a crash.
-        mood: CrashDurability,
+        durability: CrashDurability,
     },
     /// Delays, blocks or fails a node's disk writes.
     Write {
         /// The nodes whose disk writes are affected.
         node: NodeSelector,
         /// The kind of disk fault.
-        trouble: DiskFault,
+        fault: DiskFault,
     },
     /// Skews a node's clock.
     Clock {
@@ -274,7 +272,7 @@ pub enum FaultPrimitive {
         rate: Rate,
         /// Whether requests get an error response or a refused connection. Connections are refused
         /// only while the node is down.
-        how: Rejection,
+        rejection: Rejection,
     },
     /// Makes a node return stale or wrong values for some keys. Its stored data, peer messages and
     /// health checks remain correct.
@@ -294,7 +292,7 @@ pub enum FaultPrimitive {
         setting: Setting,
     },
     /// Overrides an on/off setting of the protocol (a switch) on the target nodes only.
-    Turn {
+    OverrideSwitch {
         /// The nodes whose setting is overridden.
         node: NodeSelector,
         /// Name of the on/off setting to override. Defaults to the first one that the protocol
@@ -335,7 +333,7 @@ pub enum FaultPrimitive {
         /// The nodes whose data is corrupted.
         node: NodeSelector,
         /// Where the bits are flipped.
-        spot: CorruptionSite,
+        site: CorruptionSite,
         /// Fraction of outgoing messages affected, for `Transit` and `Core`.
         rate: Rate,
     },
@@ -348,7 +346,7 @@ macro_rules! selectors {
         match $this {
             FaultPrimitive::Link { from, to, .. } => (from, Some(to)),
             FaultPrimitive::Setting { node, .. }
-            | FaultPrimitive::Turn { node, .. }
+            | FaultPrimitive::OverrideSwitch { node, .. }
             | FaultPrimitive::Surge { client: node, .. }
             | FaultPrimitive::Burst { client: node, .. }
             | FaultPrimitive::Omit { node, .. }
@@ -381,13 +379,13 @@ impl FaultPrimitive {
 
     /// Returns whether this primitive makes a crash erase the whole disk.
     pub(crate) const fn is_disk_wipe(&self) -> bool {
-        matches!(self, FaultPrimitive::Disk { mood: CrashDurability::Wiped, .. })
+        matches!(self, FaultPrimitive::Disk { durability: CrashDurability::Wiped, .. })
     }
 
     /// Returns the nodes that this primitive targets, or `None` if its selectors have not been
     /// resolved to addresses. For a `Link` primitive, returns the smaller of its two groups
     /// (senders and receivers).
-    pub fn held(&self) -> Option<&[Address]> {
+    pub fn targets(&self) -> Option<&[Address]> {
         let (first, second) = self.groups();
         match (first.resolved(), second.and_then(NodeSelector::resolved)) {
             (Some(senders), Some(receivers)) if receivers.len() < senders.len() => Some(receivers),
@@ -421,7 +419,7 @@ pub struct Plan {
     /// Follow-up primitives, each with its delay after the plan's first primitive is applied. They
     /// reuse that primitive's targets, so a fault that worsens stays on the same nodes even if the
     /// leader changes.
-    pub then: Vec<(Span, FaultPrimitive)>,
+    pub follow_ups: Vec<(Span, FaultPrimitive)>,
     /// If the fault is a staged rollout, how long the changed nodes are observed after each change.
     /// If one is unhealthy by then, all changes are rolled back.
     pub guard: Option<Span>,
@@ -430,13 +428,13 @@ pub struct Plan {
     /// Time until the fault heals automatically, counted from when its first primitive is applied
     /// rather than from injection. For example, a crash that had to wait for a leader still lasts
     /// this long.
-    pub holds_for: Option<Span>,
+    pub duration: Option<Span>,
 }
 
 impl Plan {
     /// Returns the later stages of the fault, each with its delay after the first primitive.
     pub(crate) fn follow_ups(&self) -> &[(Span, FaultPrimitive)] {
-        &self.then
+        &self.follow_ups
     }
 
     /// Returns how long a staged rollout observes the changed nodes after each change.
@@ -451,7 +449,7 @@ impl Plan {
 
     /// Returns the time from when the first primitive is applied until the fault heals.
     pub(crate) const fn duration_from_first_primitive(&self) -> Option<Span> {
-        self.holds_for
+        self.duration
     }
 }
 

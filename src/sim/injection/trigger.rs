@@ -8,8 +8,6 @@
 use serde::{Deserialize, Serialize};
 
 use super::fault_primitive::{FaultId, Plan};
-#[doc(hidden)]
-pub use crate::compat::types::sim_injection_trigger::*;
 use crate::sim::address::Address;
 use crate::sim::client::{ClientReport, Outcome};
 use crate::sim::kernel::Kernel;
@@ -24,7 +22,8 @@ pub enum TriggerEvent {
     /// A node votes for another, or votes yes on a transaction.
     Votes,
     /// A node becomes leader.
-    Leads,
+    #[serde(rename = "Leads")]
+    BecomesLeader,
     /// The leader appends a log entry or begins a transaction.
     Proposes,
     /// The leader learns that a log entry or a transaction is committed. While there is no leader,
@@ -42,10 +41,10 @@ pub enum TriggerEvent {
 
 impl TriggerEvent {
     /// Returns a display phrase for the event, such as `a node votes`.
-    pub const fn words(self) -> &'static str {
+    pub const fn phrase(self) -> &'static str {
         match self {
             TriggerEvent::Votes => "a node votes",
-            TriggerEvent::Leads => "a node becomes leader",
+            TriggerEvent::BecomesLeader => "a node becomes leader",
             TriggerEvent::Proposes => "the leader proposes",
             TriggerEvent::Commits => "the leader commits",
             TriggerEvent::Suspects => "a node suspects another",
@@ -60,7 +59,7 @@ impl TriggerEvent {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Trigger {
     /// The event to wait for.
-    pub occasion: TriggerEvent,
+    pub event: TriggerEvent,
     /// How many times the event must occur after the fault is injected.
     pub times: u32,
 }
@@ -126,7 +125,7 @@ impl Kernel {
             // A candidate's vote for itself does not count.
             ProtocolEvent::Voted { candidate, .. } if *candidate != me => TriggerEvent::Votes,
             ProtocolEvent::TransactionVoted { yes: true, .. } => TriggerEvent::Votes,
-            ProtocolEvent::Role { role, .. } if role.leads() => TriggerEvent::Leads,
+            ProtocolEvent::Role { role, .. } if role.is_leading() => TriggerEvent::BecomesLeader,
             ProtocolEvent::Appended { .. } | ProtocolEvent::TransactionBegan { .. } => {
                 TriggerEvent::Proposes
             }
@@ -164,7 +163,7 @@ impl Kernel {
     /// for this instant.
     pub(crate) fn count_trigger(&mut self, event: TriggerEvent) {
         for awaited in &mut self.awaiting_trigger {
-            if awaited.remaining.occasion == event {
+            if awaited.remaining.event == event {
                 awaited.remaining.times = awaited.remaining.times.saturating_sub(1);
             }
         }

@@ -111,7 +111,7 @@ impl Kernel {
             let mut causes = Causes::from_slice(&[CausalParent::Of(cause)]);
             causes.extend(misled_by.map(CausalParent::Of));
             causes.extend(overridden_by.map(CausalParent::Of));
-            causes.extend(degraded_by);
+            causes.extend(degraded_by.iter().copied());
             causes
         };
         let id = self.emit(sink, Some(me), because, EventKind::Noted(note.clone()));
@@ -125,7 +125,7 @@ impl Kernel {
                 self.queue_repairs();
             }
         }
-        let becomes_leader = matches!(note, ProtocolEvent::Role { role, .. } if role.leads());
+        let becomes_leader = matches!(note, ProtocolEvent::Role { role, .. } if role.is_leading());
         // Indexes from `node_count` on are the second instances of equivocating nodes, which a
         // fault never selects as the leader.
         if becomes_leader && me.index() < self.node_count {
@@ -167,13 +167,11 @@ impl Kernel {
             node.last_delayed_write = write_id;
         }
         let because = || Causes::from_slice(&[CausalParent::Of(cause)]);
-        let saved = self.emit(sink, Some(me), because, EventKind::Saved { ticket: write_id.0 });
+        let saved = self.emit(sink, Some(me), because, EventKind::Saved { write_id: write_id.0 });
         self.note_influence(saved, self.influencing_fault);
         self.note_influence(saved, slowed_by);
-        self.queue.push(
-            at,
-            PendingEvent::Synced { node: me, ticket: write_id, incarnation, identity, saved },
-        );
+        self.queue
+            .push(at, PendingEvent::Synced { node: me, write_id, incarnation, identity, saved });
         self.set_watchdog(me, write_id);
     }
 
@@ -235,7 +233,7 @@ impl Kernel {
                     let envelope = Envelope::new(me, route.to, Payload::Request(call, op), child);
                     self.transmit(envelope, &because, sink);
                 }
-                ClientEffect::Say { to, aside } => {
+                ClientEffect::SendHealthReport { to, aside } => {
                     if let HealthMessage::Ping(_) = aside {
                         contacted = Some(to);
                     }

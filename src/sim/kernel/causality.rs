@@ -29,7 +29,7 @@ const MISSING_CAUSES_MAX: usize = 8;
 /// Returns whether `sink` records messages. Causal links are kept only at that trace level, so
 /// callers can skip computing them otherwise.
 pub(super) fn keeps_messages(sink: &TraceSink) -> bool {
-    sink.keep == TraceLevel::Everything
+    sink.level == TraceLevel::Everything
 }
 
 impl EventKind {
@@ -45,7 +45,7 @@ impl EventKind {
             self,
             EventKind::Sent { .. }
                 | EventKind::Delivered { .. }
-                | EventKind::Withheld { .. }
+                | EventKind::Dropped { .. }
                 | EventKind::Fired { .. }
                 | EventKind::Saved { .. }
                 | EventKind::Synced { .. }
@@ -55,7 +55,7 @@ impl EventKind {
 
 impl TraceSink {
     fn retains(&self, what: &EventKind) -> bool {
-        match self.keep {
+        match self.level {
             TraceLevel::Everything => true,
             TraceLevel::Milestones => what.is_needed_by_oracles(),
             TraceLevel::Nothing => false,
@@ -141,7 +141,7 @@ impl Kernel {
                 causes.extend(primitive.map(CausalParent::Of));
                 causes
             };
-            let what = EventKind::Withheld { from, detail: self.describe(payload), why };
+            let what = EventKind::Dropped { from, detail: self.describe(payload), why };
             self.emit(sink, Some(to), because, what)
         } else {
             self.skip_record()

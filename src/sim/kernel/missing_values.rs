@@ -117,7 +117,9 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let key = match note {
-            ProtocolEvent::Holds(stored) if !self.writes.unanswered.contains(&stored.value) => {
+            ProtocolEvent::ValueStored(stored)
+                if !self.writes.unanswered.contains(&stored.value) =>
+            {
                 Some(stored.key)
             }
             ProtocolEvent::TransactionEnded { transaction, commit: false } => {

@@ -467,7 +467,7 @@ impl Sim for Kernel {
         self.running_timers(who)
     }
 
-    fn pressure(&self, who: Address) -> Option<Utilisation> {
+    fn utilisation(&self, who: Address) -> Option<Utilisation> {
         if !who.is_node() || who.index() >= self.nodes.len() {
             return None;
         }

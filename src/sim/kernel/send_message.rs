@@ -209,7 +209,7 @@ impl Kernel {
         let parents = [Some(causes.handled), released_by, altered_by, misled_by, impaired_by];
         // If the sender is a service, list its ongoing degradations (such as a full queue) in the
         // trace as causes of this message.
-        let mut degradations = SmallVec::<[EventId; 2]>::new();
+        let mut degradations = SmallVec::<EventId, 2>::new();
         if self.is_service_graph {
             degradations.extend(sender.degradations.start_events());
         }
@@ -354,7 +354,7 @@ impl Kernel {
         let mut delayed_by = None;
         if !self.link_faults.is_empty() {
             for link_fault in self.link_faults.on(from, to) {
-                let Overlay { fault, pulled: applied, fate: impairment } = link_fault;
+                let Overlay { fault, applied_at: applied, impairment } = link_fault;
                 let purpose = Purpose::Fault(fault.0);
                 if rng.hits(identity, purpose, impairment.loss) {
                     return DeliveryOutcome::Lost(DropReason::Fault(*fault), Some(*applied));

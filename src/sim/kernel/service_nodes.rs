@@ -52,16 +52,16 @@ impl Degradation {
     /// Returns the degradation that a protocol event reports, and whether it begins or ends.
     const fn from_event(note: &ProtocolEvent) -> Option<DegradationChange> {
         Some(match note {
-            ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
+            ProtocolEvent::Overloaded { .. } | ProtocolEvent::PoolExhausted { .. } => {
                 DegradationChange { degradation: Degradation::Saturated, begins: true }
             }
-            ProtocolEvent::Relieved => {
+            ProtocolEvent::OverloadCleared => {
                 DegradationChange { degradation: Degradation::Saturated, begins: false }
             }
             ProtocolEvent::Impaired { by } => {
                 DegradationChange { degradation: Degradation::Impaired(by), begins: true }
             }
-            ProtocolEvent::Mended { by } => {
+            ProtocolEvent::Recovered { by } => {
                 DegradationChange { degradation: Degradation::Impaired(by), begins: false }
             }
             ProtocolEvent::Instance(InstanceEvent::Starting) => {
@@ -172,7 +172,7 @@ impl Kernel {
         const READ_NOTHING: u64 = 2;
 
         let outcome = match *report {
-            ClientReport::GaveUp { .. } => GAVE_UP,
+            ClientReport::Abandoned { .. } => GAVE_UP,
             ClientReport::Returned { outcome: Outcome::Read(value), .. } => {
                 value.unwrap_or(READ_NOTHING)
             }

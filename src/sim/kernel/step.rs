@@ -235,7 +235,7 @@ impl Kernel {
             // Other health messages mean nothing to a node.
             Payload::Health(_) if to.is_node() => {}
             Payload::Health(health_message) => {
-                let event = ClientEvent::Heard { from, aside: health_message };
+                let event = ClientEvent::HealthReport { from, aside: health_message };
                 self.step_client(to, event, handled, sink);
             }
         }
@@ -395,7 +395,7 @@ impl Kernel {
                 .map(CausalParent::Of)
                 .collect()
         };
-        let record = self.emit(sink, Some(me), because, EventKind::Synced { ticket: write_id.0 });
+        let record = self.emit(sink, Some(me), because, EventKind::Synced { write_id: write_id.0 });
         self.send_held_messages(me, record, sink);
         self.step_node(
             me,

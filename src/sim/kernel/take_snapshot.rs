@@ -1,7 +1,7 @@
 //! Builds read-only snapshots of a world for display, and summaries of messages.
 //!
 //! A `MessageSummary` is a message's kind and four numbers. The `describe_*` functions pack the
-//! messages that all protocols share, and `asks` and `answers` unpack them:
+//! messages that all protocols share, and `requested_op` and `answers` unpack them:
 //!
 //! |Kind|Message|Numbers|
 //! |---|---|---|
@@ -64,7 +64,7 @@ pub(crate) fn describe_response(call: CallId, outcome: Outcome) -> MessageSummar
 
 impl MessageSummary {
     /// If this is the summary of a client request, returns the requested operation.
-    pub fn asks(&self) -> Option<Op> {
+    pub fn requested_op(&self) -> Option<Op> {
         let [_, key, writes, value] = self.values;
         let op = if writes == 0 { Op::Read { key } } else { Op::Write { key, value } };
         (*self.kind == CALL).then_some(op)
@@ -72,7 +72,7 @@ impl MessageSummary {
 
     /// If this is the summary of a client's request, returns its serial number.
     pub(crate) fn request_serial(&self) -> Option<u32> {
-        self.asks().map(|_| self.values[0] as u32)
+        self.requested_op().map(|_| self.values[0] as u32)
     }
 
     /// If this is the summary of a response to a client, returns the response's outcome.
@@ -98,8 +98,10 @@ fn describe_health_message(health_message: HealthMessage) -> MessageSummary {
         HealthMessage::Saw(saw) => {
             MessageSummary::new(&REPORT, [number(saw.node), saw.took.0, 0, 0])
         }
-        HealthMessage::Ill(node, _) => MessageSummary::new(&JUDGEMENT, [number(node), 1, 0, 0]),
-        HealthMessage::Well(node) => MessageSummary::new(&JUDGEMENT, [number(node), 0, 0, 0]),
+        HealthMessage::Unhealthy(node, _) => {
+            MessageSummary::new(&JUDGEMENT, [number(node), 1, 0, 0])
+        }
+        HealthMessage::Healthy(node) => MessageSummary::new(&JUDGEMENT, [number(node), 0, 0, 0]),
     }
 }
 
@@ -122,12 +124,12 @@ impl Kernel {
             from,
             to,
             fault: overlay.fault,
-            cut: overlay.fate == LinkImpairment::CUT,
+            cut: overlay.impairment == LinkImpairment::CUT,
         });
         WorldSnapshot {
             now: self.now,
             nodes: self.node_addresses().map(|node| self.node_snapshot(node)).collect(),
-            places: self.topology.locations(),
+            locations: self.topology.locations(),
             clients: self.client_count,
             monitors: self.monitor_count(),
             links: links.collect(),
@@ -185,9 +187,9 @@ impl Kernel {
         faults.dedup();
         NodeSnapshot {
             address: who,
-            glance: self.program.status(who.index()),
-            life: node.process_state,
-            mood: node.durability,
+            status: self.program.status(who.index()),
+            process_state: node.process_state,
+            durability: node.durability,
             unsynced: self.program.disk(who.index()).unstable(self.now),
             inbox: node.queue_length(),
             clock_offset_us: node.clock.offset_us(self.now),
@@ -222,7 +224,7 @@ impl Kernel {
         let PendingEvent::Deliver(envelope) = pending else { return None };
         let from = self.public_address(envelope.from);
         let to = self.public_address(envelope.to);
-        let detail = self.describe(envelope.payload);
-        Some(Flight { from, to, detail, sent_at: envelope.sent_at, due, sent: envelope.sent })
+        let summary = self.describe(envelope.payload);
+        Some(Flight { from, to, summary, sent_at: envelope.sent_at, due, sent: envelope.sent })
     }
 }

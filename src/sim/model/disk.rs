@@ -27,18 +27,18 @@ pub struct DiskSpec {
     /// Time until a write is durable (fsync latency).
     pub sync: Latency,
     /// Durability mode: which writes survive a crash.
-    pub mood: CrashDurability,
+    pub durability: CrashDurability,
 }
 
 impl DiskSpec {
     pub(crate) const fn durability(&self) -> CrashDurability {
-        self.mood
+        self.durability
     }
 }
 
 impl Default for DiskSpec {
     fn default() -> DiskSpec {
-        DiskSpec { sync: Latency::Fixed(Span::micros(500)), mood: CrashDurability::Durable }
+        DiskSpec { sync: Latency::Fixed(Span::micros(500)), durability: CrashDurability::Durable }
     }
 }
 
@@ -55,7 +55,7 @@ pub struct Disk<P: Protocol> {
     /// becomes durable.
     cached: VecDeque<(Instant, P::Delta)>,
     /// Durability mode: which writes survive a crash.
-    pub mood: CrashDurability,
+    pub durability: CrashDurability,
     /// An intact copy of the durable state, as a mirror disk would hold, used to repair corruption.
     /// `None` unless a bit has been flipped.
     mirror: Option<P::Stable>,
@@ -71,7 +71,7 @@ impl<P: Protocol> Clone for Disk<P> {
             pending: self.pending.clone(),
             synced: self.synced,
             cached: self.cached.clone(),
-            mood: self.mood,
+            durability: self.durability,
             mirror: self.mirror.clone(),
             kept_up_to: self.kept_up_to,
         }
@@ -86,7 +86,7 @@ impl<P: Protocol> Disk<P> {
             pending: VecDeque::new(),
             synced: WriteId(0),
             cached: VecDeque::new(),
-            mood: durability,
+            durability,
             mirror: None,
             kept_up_to: None,
         }
@@ -202,7 +202,7 @@ impl<P: Protocol> Disk<P> {
     pub fn crash(&mut self, now: Instant) -> u64 {
         self.settle(now);
         let written = self.written();
-        let durability = self.mood;
+        let durability = self.durability;
         self.kept_up_to = (durability == CrashDurability::Durable).then_some(written);
         let lost_writes = match durability {
             CrashDurability::Durable => {
@@ -268,7 +268,7 @@ impl<P: Protocol> AnyDisk for Disk<P> {
     }
 
     fn crash_in(&mut self, durability: CrashDurability, now: Instant) -> u64 {
-        self.mood = durability;
+        self.durability = durability;
         self.crash(now)
     }
 

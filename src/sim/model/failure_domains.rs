@@ -5,8 +5,6 @@ use std::sync::Arc;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::compat::types::sim_model_topology::*;
 use crate::sim::address::Address;
 
 /// A node's location and software version.
@@ -37,7 +35,7 @@ pub enum Domain {
 
 impl Domain {
     /// Returns the display name.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Domain::Rack => "rack",
             Domain::Zone => "zone",
@@ -99,11 +97,6 @@ impl Topology {
     /// Returns the locations of all nodes, in node order.
     pub fn locations(&self) -> Arc<[NodeLocation]> {
         self.locations.clone()
-    }
-
-    /// Returns a node's location, or `None` for a client, a monitor or a node without one.
-    pub fn place(&self, address: Address) -> Option<&NodeLocation> {
-        self.location(address)
     }
 
     fn location(&self, address: Address) -> Option<&NodeLocation> {

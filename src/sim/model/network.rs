@@ -10,8 +10,6 @@
 use std::sync::Arc;
 
 use super::failure_domains::{Distance, Topology};
-#[doc(hidden)]
-pub use crate::compat::types::sim_model_network::*;
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::FaultId;
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
@@ -157,9 +155,9 @@ pub struct Overlay {
     /// The fault that impairs the link.
     pub fault: FaultId,
     /// The trace event that recorded when this link impairment was applied.
-    pub pulled: EventId,
+    pub applied_at: EventId,
     /// The loss, duplication, reordering and delay that the fault adds to the link.
-    pub fate: LinkImpairment,
+    pub impairment: LinkImpairment,
 }
 
 /// A set of addresses, stored as a bitset for constant-time lookup. The three kinds of address are

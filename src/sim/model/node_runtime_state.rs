@@ -10,8 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use super::clock::Clock;
 use super::work_queue::Worker;
-#[doc(hidden)]
-pub use crate::compat::types::sim_model_node::*;
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::{FaultId, FaultPrimitive};
 use crate::sim::injection::trigger::Vote;
@@ -39,7 +37,7 @@ pub enum ProcessState {
 
 impl ProcessState {
     /// Returns the state's display name.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             ProcessState::Up => "up",
             ProcessState::Paused => "paused",
@@ -64,7 +62,7 @@ pub enum CrashDurability {
 
 impl CrashDurability {
     /// Returns the mode's display name.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             CrashDurability::Durable => "durable",
             CrashDurability::UnsyncedLost => "unsynced lost",
@@ -255,7 +253,7 @@ impl Node {
     ) {
         self.faults.add(fault, applied, primitive);
         match primitive {
-            FaultPrimitive::Disk { mood: durability, .. } => {
+            FaultPrimitive::Disk { durability, .. } => {
                 // If several disk faults are active, the mode that loses the most writes applies.
                 self.durability = match self.faults.worst_durability() {
                     Some(worst) => worst.durability.max(*durability),

@@ -27,11 +27,11 @@ use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, EventKind, Tr
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Service {
     /// Service time per client request.
-    pub call: Span,
+    pub request_time: Span,
     /// Service time per peer message. Timers take no time, but still wait in the queue.
     pub message: Span,
     /// Maximum number of waiting events per queue.
-    pub room: usize,
+    pub queue_capacity: usize,
     /// Whether a request is rejected immediately when the queue is full.
     pub shedding: bool,
     /// Whether client requests have their own queue and worker (a bulkhead), so that they cannot
@@ -40,20 +40,20 @@ pub struct Service {
     /// Whether a request that has outlived its client's timeout is dropped when it is dequeued.
     pub deadlines: bool,
     /// The clients' timeout per attempt, after which a queued request counts as expired.
-    pub patience: Span,
+    pub client_timeout: Span,
 }
 
 impl Default for Service {
     /// Returns settings with zero service time.
     fn default() -> Service {
         Service {
-            call: Span::ZERO,
+            request_time: Span::ZERO,
             message: Span::ZERO,
-            room: INBOX_MAX,
+            queue_capacity: INBOX_MAX,
             shedding: false,
             bulkhead: false,
             deadlines: false,
-            patience: Span::LONGEST,
+            client_timeout: Span::LONGEST,
         }
     }
 }
@@ -79,15 +79,15 @@ const LIMITED_QUEUE_LEN: usize = 64;
 impl Service {
     /// Returns whether any service time is nonzero.
     pub fn takes_time(&self) -> bool {
-        self.call > Span::ZERO || self.message > Span::ZERO
+        self.request_time > Span::ZERO || self.message > Span::ZERO
     }
 
     /// Changes the on/off setting named `switch`, and returns whether that setting exists.
     /// `capacity_limit` always exists. The other settings exist only if a service time is nonzero.
     pub fn set(&mut self, switch: &str, on: bool) -> bool {
         if switch == CAPACITY_LIMIT {
-            self.call = if on { LIMITED_SERVICE_TIME } else { Span::ZERO };
-            self.room = if on { LIMITED_QUEUE_LEN } else { INBOX_MAX };
+            self.request_time = if on { LIMITED_SERVICE_TIME } else { Span::ZERO };
+            self.queue_capacity = if on { LIMITED_QUEUE_LEN } else { INBOX_MAX };
             return true;
         }
         match switch {
@@ -224,7 +224,7 @@ impl Kernel {
         let delayed_by = slowed_by.or(queue.current_message());
         match &mut pending {
             PendingEvent::Deliver(envelope) => {
-                let is_full = queue.waiting.len() >= self.queueing.room;
+                let is_full = queue.waiting.len() >= self.queueing.queue_capacity;
                 if is_full {
                     self.handle_overflow(me, worker, envelope, sink);
                     return None;
@@ -260,7 +260,7 @@ impl Kernel {
 
     fn service_time(&self, me: Address, pending: &PendingEvent) -> Span {
         let base_time = match pending {
-            PendingEvent::Deliver(_) if pending.is_client_request() => self.queueing.call,
+            PendingEvent::Deliver(_) if pending.is_client_request() => self.queueing.request_time,
             PendingEvent::Deliver(_) => self.queueing.message,
             _ => Span::ZERO,
         };
@@ -360,7 +360,7 @@ impl Kernel {
     /// Reports the end of an overload once the queue is at most half full.
     fn clear_overload(&mut self, me: Address, worker: usize, sink: &mut TraceSink) {
         let queue = &mut self.nodes[me.index()].workers[worker];
-        let is_over_half_full = queue.waiting.len() * 2 > self.queueing.room;
+        let is_over_half_full = queue.waiting.len() * 2 > self.queueing.queue_capacity;
         if !queue.is_overloaded || is_over_half_full {
             return;
         }
@@ -372,7 +372,7 @@ impl Kernel {
             node.impaired_since = None;
             self.refresh_impaired();
         }
-        self.emit(sink, Some(me), Causes::new, EventKind::Noted(ProtocolEvent::Relieved));
+        self.emit(sink, Some(me), Causes::new, EventKind::Noted(ProtocolEvent::OverloadCleared));
     }
 
     /// Returns whether deadline propagation is enabled and a request has outlived its client's
@@ -380,7 +380,7 @@ impl Kernel {
     fn is_expired(&self, envelope: &Envelope) -> bool {
         matches!(envelope.payload, Payload::Request(..))
             && self.queueing.deadlines
-            && self.now.since(envelope.sent_at) >= self.queueing.patience
+            && self.now.since(envelope.sent_at) >= self.queueing.client_timeout
     }
 
     fn drop_expired(&mut self, me: Address, request: &Envelope, sink: &mut TraceSink) {
@@ -503,19 +503,19 @@ impl Kernel {
             PendingEvent::ClientTimer { client, timer } => {
                 self.fire_client_timer(client, timer, sink);
             }
-            PendingEvent::Synced { node, ticket, incarnation, identity, saved } => {
+            PendingEvent::Synced { node, write_id, incarnation, identity, saved } => {
                 let writer = &mut self.nodes[node.index()];
                 // Ignore the completion of a write that was issued before a crash.
                 if writer.incarnation != incarnation {
                     return;
                 }
                 if writer.faults.is_disk_hung() {
-                    return self.stall_write(node, pending, ticket, saved, sink);
+                    return self.stall_write(node, pending, write_id, saved, sink);
                 }
-                self.complete_sync(node, ticket, saved, identity, sink);
+                self.complete_sync(node, write_id, saved, identity, sink);
             }
-            PendingEvent::Watchdog { node, ticket, incarnation } => {
-                self.on_watchdog_timeout(node, ticket, incarnation, sink);
+            PendingEvent::Watchdog { node, write_id, incarnation } => {
+                self.on_watchdog_timeout(node, write_id, incarnation, sink);
             }
             PendingEvent::Scrub { node } => {
                 self.count_event(Identity(mix(node.index() as u64)));

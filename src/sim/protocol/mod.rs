@@ -37,8 +37,6 @@ use super::address::Address;
 use super::client::{CallId, HealthMessage, Op, Outcome};
 use super::state_views::Utilisation;
 use super::time::Span;
-#[doc(hidden)]
-pub use crate::compat::types::sim_protocol::*;
 
 /// Plain data that can be cloned, compared, ordered, hashed and moved between threads.
 pub trait Data: Clone + Debug + Eq + Ord + Hash + Send + Sync + 'static {}
@@ -62,7 +60,7 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     ///
     /// For services, a slowdown fault lengthens only the processing of requests, and the node still
     /// accepts every event at once. A timeout is attributed to all services that the awaited
-    /// response depends on. The methods `works`, `awaited` and `needs` are called only for
+    /// response depends on. The methods `is_service_time`, `awaited_node` and `may_depend_on` are called only for
     /// services.
     const SERVICES: bool = false;
 
@@ -83,7 +81,7 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
 
     /// Returns whether a node sends messages before its preceding writes are durable (reply before
     /// fsync).
-    fn speaks_first(&self) -> bool {
+    fn sends_before_fsync(&self) -> bool {
         false
     }
 
@@ -121,7 +119,7 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     fn report(&self, state: &Self::State, rows: usize) -> Report;
 
     /// Returns a service's utilization, or `None` if the node is not a service.
-    fn pressure(&self, _state: &Self::State) -> Option<Utilisation> {
+    fn utilisation(&self, _state: &Self::State) -> Option<Utilisation> {
         None
     }
 
@@ -150,17 +148,17 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
 
     /// Returns whether a service's timer models the time spent processing a request, as opposed to
     /// a timeout or a delay.
-    fn works(_timer: &Self::Timer) -> bool {
+    fn is_service_time(_timer: &Self::Timer) -> bool {
         false
     }
 
     /// Returns the node whose response a service's timer is waiting for, if known.
-    fn awaited(&self, _state: &Self::State, _timer: &Self::Timer) -> Option<Address> {
+    fn awaited_node(&self, _state: &Self::State, _timer: &Self::Timer) -> Option<Address> {
         None
     }
 
     /// Returns whether service `caller` may depend on `callee` to serve a request.
-    fn needs(&self, _caller: Address, _callee: Address) -> bool {
+    fn may_depend_on(&self, _caller: Address, _callee: Address) -> bool {
         false
     }
 
@@ -180,14 +178,14 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
 
     /// Converts a protocol message to the health message that a client or monitor receives. Returns
     /// `None` if the message is meant for nodes only.
-    fn aside(_msg: &Self::Msg) -> Option<HealthMessage> {
+    fn as_health_message(_msg: &Self::Msg) -> Option<HealthMessage> {
         None
     }
 
     /// Returns the client policy: which nodes receive a request, and how many matching responses
     /// are required.
-    fn calls(&self) -> Calls {
-        Calls::default()
+    fn request_routing(&self) -> RequestRouting {
+        RequestRouting::default()
     }
 
     /// Returns the message that a Byzantine node sends to `to` instead of `msg`, or `None` to send
@@ -219,24 +217,24 @@ pub trait Enumerable: Protocol {}
 
 /// How clients send requests to a protocol's nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Calls {
+pub struct RequestRouting {
     /// Which nodes receive a request.
-    pub asks: Asks,
+    pub recipients: Recipients,
     /// Number of matching responses that a client requires (at least 1).
     pub matching: u16,
 }
 
-impl Default for Calls {
+impl Default for RequestRouting {
     /// Returns the default policy: a client sends each request to one node, and needs only that
     /// node's response.
-    fn default() -> Calls {
-        Calls { asks: Asks::One, matching: 1 }
+    fn default() -> RequestRouting {
+        RequestRouting { recipients: Recipients::One, matching: 1 }
     }
 }
 
 /// Which nodes a client sends a request to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Asks {
+pub enum Recipients {
     /// The client sends to the node that responded last, and tries another if that one does not
     /// respond.
     One,
@@ -405,11 +403,11 @@ pub struct Terminology {
     pub entry: &'static str,
     /// The phrase displayed when a node learns that a log entry is decided. `#` is replaced by the
     /// entry's index.
-    pub settles: &'static str,
+    pub decided_phrase: &'static str,
     /// Selects extra details to show in a node's box in the cluster diagram: the entries of
     /// `Report::rows` whose name equals this string. An empty string selects none.
     pub card: &'static str,
-    /// Protocol-specific display names for roles, which override the defaults from `Role::word`.
+    /// Protocol-specific display names for roles, which override the defaults from `Role::name`.
     pub roles: &'static [(Role, &'static str)],
     /// The verb for voting, in the present and past tense: `votes for`, `voted for`.
     pub votes: [&'static str; 2],
@@ -422,7 +420,7 @@ impl Terminology {
         length: "",
         decided: "",
         entry: "",
-        settles: "learns that entry # is committed",
+        decided_phrase: "learns that entry # is committed",
         card: "",
         roles: &[],
         votes: ["votes for", "voted for"],
@@ -431,7 +429,7 @@ impl Terminology {
     /// Returns the protocol's name for a role.
     pub fn role(&self, role: Role) -> &'static str {
         let custom = self.roles.iter().find(|(renamed, _)| *renamed == role);
-        custom.map_or(role.word(), |(_, name)| name)
+        custom.map_or(role.name(), |(_, name)| name)
     }
 
     /// Formats an epoch, such as `term 4`. Empty if the protocol has no epochs.

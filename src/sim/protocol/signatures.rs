@@ -6,8 +6,6 @@
 
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::compat::types::sim_protocol_signatures::*;
 use crate::sim::address::Address;
 
 /// A value with its author's signature.
@@ -40,8 +38,8 @@ impl<T> Signed<T> {
 pub enum LieKind {
     /// Equivocation: some peers receive the opposite of what the others do, such as commit instead
     /// of abort, or a different value.
-    #[serde(rename(deserialize = "Opposite"), alias = "Contrary")]
-    Contrary,
+    #[serde(alias = "Contrary")]
+    Opposite,
     /// Every peer receives a false value.
     Value,
     /// The node misreports its own history. For example, it casts a vote that it may not cast,
@@ -51,9 +49,9 @@ pub enum LieKind {
 
 impl LieKind {
     /// Returns a verb phrase for this behavior, such as `send fabricated values`.
-    pub const fn words(self) -> &'static str {
+    pub const fn phrase(self) -> &'static str {
         match self {
-            LieKind::Contrary => "send inverted replies",
+            LieKind::Opposite => "send inverted replies",
             LieKind::Value => "send fabricated values",
             LieKind::Denial => "misreport past actions",
         }

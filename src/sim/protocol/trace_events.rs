@@ -7,8 +7,6 @@
 use std::sync::Arc;
 
 use super::service_events::InstanceEvent;
-#[doc(hidden)]
-pub use crate::compat::types::sim_protocol_events::*;
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, Op};
 use crate::sim::rng::mix;
@@ -49,7 +47,7 @@ pub enum Role {
 
 impl Role {
     /// Returns the role's display name.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Role::Follower => "follower",
             Role::PreCandidate => "pre-candidate",
@@ -69,17 +67,12 @@ impl Role {
     }
 
     /// Returns whether at most one node should have this role at a time.
-    pub const fn is_alone(self) -> bool {
+    pub const fn is_leader_or_primary(self) -> bool {
         matches!(self, Role::Leader | Role::Primary)
     }
 
-    /// Returns whether this is the role of a sole leader, which some protocols call the primary.
-    pub(crate) const fn is_leader_or_primary(self) -> bool {
-        self.is_alone()
-    }
-
     /// Returns whether this is a leading role, and thus the target of a fault on "the leader".
-    pub const fn leads(self) -> bool {
+    pub const fn is_leading(self) -> bool {
         matches!(self, Role::Leader | Role::Proposer | Role::Primary | Role::Coordinator)
     }
 }
@@ -193,7 +186,7 @@ pub enum ProtocolEvent {
         entry: Slot,
     },
     /// The node replaced its stored value of a key with this version.
-    Holds(StoredVersion),
+    ValueStored(StoredVersion),
     /// Gossip: the node received this version, but already has a newer one.
     Superseded(StoredVersion),
     /// The node reports the versioned values that it holds, either after restoring them from disk
@@ -204,7 +197,7 @@ pub enum ProtocolEvent {
     /// The node no longer suspects another.
     Trusts(Address),
     /// The node declared another dead and removed it from its membership.
-    Buries(Address),
+    DeclaredDead(Address),
     /// The coordinator began a transaction and requested the participants' votes.
     TransactionBegan {
         /// The transaction ID, which is the ID of the client request attempt that started it.
@@ -255,21 +248,21 @@ pub enum ProtocolEvent {
         waiting: u64,
     },
     /// The node's connection pool for a dependency is exhausted.
-    Taken {
+    PoolExhausted {
         /// Number of connections in use. The pool is exhausted, so this equals its size.
         connections: u64,
         /// Number of calls waiting for a connection.
         waiting: u64,
     },
     /// The queue overload or connection pool exhaustion has cleared.
-    Relieved,
+    OverloadCleared,
     /// The node keeps running in a degraded state.
     Impaired {
         /// The kind of degradation, such as a cold cache.
         by: &'static str,
     },
     /// The node recovered from a degradation.
-    Mended {
+    Recovered {
         /// The kind of degradation that ended.
         by: &'static str,
     },

@@ -9,7 +9,7 @@
 //! |---|---|
 //! | `Scenario` | `PlannedSwitch::switch`, which `scenario::file_form` writes as a separate field |
 //! | `RunCommand` | `Set::switch` |
-//! | `Input` | The name in a plan's only `FaultPrimitive::Turn` |
+//! | `Input` | The name in a plan's only `FaultPrimitive::OverrideSwitch` |
 //! | `FaultSpec` | The far end of a link fault (`faults::scripted`) |
 //! | `Lesson` | `figures`, for the source of a version 3 lesson |
 //! | `Talk` | The first run's `with`, for the source of its slides |
@@ -98,7 +98,7 @@ impl ScriptLine {
         }
 
         let directive = encode(format_args!("{} {}", self.line, self.sentence));
-        let carrier = FaultPrimitive::Turn {
+        let carrier = FaultPrimitive::OverrideSwitch {
             node: NodeSelector::Only(Vec::new()),
             switch: Some(directive),
             on: None,
@@ -110,7 +110,8 @@ impl ScriptLine {
     /// Decodes the script line that an input carries as a directive, if any.
     pub fn from_input(input: &Input) -> Option<ScriptLine> {
         let Input::Inject(fault, plan) = input else { return None };
-        let [(_, FaultPrimitive::Turn { switch: Some(name), .. })] = &plan.steps[..] else {
+        let [(_, FaultPrimitive::OverrideSwitch { switch: Some(name), .. })] = &plan.steps[..]
+        else {
             return None;
         };
         let (line, text) = decode(name)?.split_once(' ')?;

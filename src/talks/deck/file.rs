@@ -118,7 +118,7 @@ pub(in crate::talks) fn read(name: &str, text: &str) -> Result<Talk, Report> {
     let (mut talk, mut deck) = parse(name, text)?;
     // A placeholder gets its value from the slide's picture, which notes and handouts do not have.
     // So play each slide that has a placeholder, and store its filled-in texts.
-    for (index, step) in talk.beats.iter_mut().enumerate() {
+    for (index, step) in talk.steps.iter_mut().enumerate() {
         let slide = &deck.slides[index];
         let has_placeholder = slide.caption.contains('{')
             || slide.question.as_ref().is_some_and(|question| question.contains('{'));
@@ -127,8 +127,8 @@ pub(in crate::talks) fn read(name: &str, text: &str) -> Result<Talk, Report> {
         }
 
         let shown = deck.show(TalkPosition::step_end(index));
-        step.says = shown.caption.plain();
-        if let Some(poll) = &mut step.asks
+        step.caption = shown.caption.plain();
+        if let Some(poll) = &mut step.poll
             && let Some(question) = shown.question
         {
             poll.question = question.plain();
@@ -188,9 +188,9 @@ impl File {
         Talk {
             title: self.title.clone(),
             goal: self.goal.clone(),
-            words: self.terms.clone(),
+            terms: self.terms.clone(),
             runs: vec![Run { with: Some(Payload::Talk.encode(source)), ..run }],
-            beats: self.slides.iter().map(FileSlide::to_talk_step).collect(),
+            steps: self.slides.iter().map(FileSlide::to_talk_step).collect(),
             homework: self.homework.clone(),
             discussion: self.discussion.clone(),
             sources: self.sources.clone(),
@@ -291,10 +291,10 @@ impl FileSlide {
 
     fn to_talk_step(&self) -> TalkStep {
         TalkStep {
-            asks: self.poll.as_ref().map(without_markup),
+            poll: self.poll.as_ref().map(without_markup),
             notes: self.notes.clone(),
-            takes: self.duration,
-            shows: self.headline.clone(),
+            duration: self.duration,
+            verdict: self.headline.clone(),
             ..caption_step(&self.name, Span::ZERO, &markup::plain(&self.caption))
         }
     }

@@ -31,7 +31,7 @@ pub(in crate::talks) fn of_lesson(lesson: &CourseLesson, source: &str) -> Talk {
     };
     Talk {
         runs: vec![run],
-        beats: convert_beats(lesson).into_iter().map(|beat| beat.step).collect(),
+        steps: convert_beats(lesson).into_iter().map(|beat| beat.step).collect(),
         sources: lesson.sources.clone(),
         ..empty_talk(lesson.title.clone(), lesson.goal.clone())
     }
@@ -72,7 +72,7 @@ fn convert_beat(player: &Player, outcomes: &[Player]) -> ConvertedBeat {
     let Some(right_index) = outcomes.iter().position(is_right) else {
         slide.caption = beat.text();
         let step = caption_step(&slide.name, Span::ZERO, &plain_text);
-        return ConvertedBeat { slide, step: TalkStep { takes: STATEMENT_TIME, ..step } };
+        return ConvertedBeat { slide, step: TalkStep { duration: STATEMENT_TIME, ..step } };
     };
     slide.question = Some(beat.text());
     beat.choices()[right_index].reply.clone_into(&mut slide.caption);
@@ -84,7 +84,7 @@ fn convert_beat(player: &Player, outcomes: &[Player]) -> ConvertedBeat {
         answers: poll_answers(beat, outcomes, right_index),
     };
     let step = caption_step(&slide.name, Span::ZERO, &reply(&outcomes[right_index]));
-    ConvertedBeat { slide, step: TalkStep { asks: Some(poll), ..step } }
+    ConvertedBeat { slide, step: TalkStep { poll: Some(poll), ..step } }
 }
 
 /// Lists the wrong choices and the one at `right_index`. A task may have further solutions, but a

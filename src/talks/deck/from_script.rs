@@ -25,7 +25,7 @@ pub(crate) fn of_script(scenario: Scenario, seed: u64) -> Talk {
 
     for slide in deck(&scenario, seed).slides {
         let step = caption_step(&slide.name, Span::ZERO, &slide.caption);
-        talk.beats.push(TalkStep { shows: slide.headline, takes: SLIDE_TIME, ..step });
+        talk.steps.push(TalkStep { verdict: slide.headline, duration: SLIDE_TIME, ..step });
     }
     // An opening line that has only a caption cites the script's source.
     if let Some(line) = scenario.script().next()
@@ -52,7 +52,7 @@ pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
         let (headline, default_caption) = describe(segment);
         let caption = if segment.caption.is_empty() {
             // Replace addresses with names: `n4` may become `db`.
-            names.tell(&default_caption)
+            names.substitute_names(&default_caption)
         } else {
             segment.caption.clone()
         };

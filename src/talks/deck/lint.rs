@@ -62,7 +62,7 @@ impl Deck {
         shown: &RenderedSlide,
         screen: &str,
     ) -> Vec<RehearsalProblem> {
-        let slide = &self.slides[stop.step_index()];
+        let slide = &self.slides[stop.step_index];
         if stop.is_step_start() {
             return check_question(slide, shown, screen);
         }

@@ -146,7 +146,7 @@ impl Deck {
         let Source::Lesson(player) = &mut self.source else { return true };
         let mut ahead = player.clone();
         ahead.meter = meter.clone();
-        ahead.solved_turn(self.slides[stop.step_index()].index);
+        ahead.solved_turn(self.slides[stop.step_index].index);
         if !meter.commit() {
             return false;
         }
@@ -160,7 +160,7 @@ impl Deck {
     /// Returns what the audience sees at a stop. Plays the deck up to it, unless that is already
     /// done.
     pub fn show(&mut self, stop: TalkPosition) -> RenderedSlide {
-        let slide = &self.slides[stop.step_index()];
+        let slide = &self.slides[stop.step_index];
         match &mut self.source {
             Source::Lesson(player) => show_lesson_slide(player, &self.slides, stop),
             Source::Script(run, segments) => {
@@ -239,17 +239,17 @@ impl<'a> Backdrop<'a> {
 
 /// Renders a stop of a deck that the lesson player plays.
 fn show_lesson_slide(player: &mut Player, slides: &[Slide], stop: TalkPosition) -> RenderedSlide {
-    let slide = &slides[stop.step_index()];
+    let slide = &slides[stop.step_index];
     let shown = play_beat(player, slides, stop);
     let is_asking = stop.is_step_start();
     if !is_asking {
         return shown;
     }
 
-    match Backdrop::choose(slides, stop.step_index(), &shown) {
+    match Backdrop::choose(slides, stop.step_index, &shown) {
         Backdrop::PreviousSlide => {
             let previous =
-                show_lesson_slide(player, slides, TalkPosition::step_end(stop.step_index() - 1));
+                show_lesson_slide(player, slides, TalkPosition::step_end(stop.step_index - 1));
             RenderedSlide {
                 new_run: None,
                 question: shown.question,
@@ -271,7 +271,7 @@ fn show_lesson_slide(player: &mut Player, slides: &[Slide], stop: TalkPosition) 
 
 /// Plays a slide's beat, and combines the pictures with the slide's own texts.
 fn play_beat(player: &mut Player, slides: &[Slide], stop: TalkPosition) -> RenderedSlide {
-    let slide = &slides[stop.step_index()];
+    let slide = &slides[stop.step_index];
     let lesson = Arc::clone(&player.lesson);
     // A turn is a played beat. Its `subject` is the picture that the beat's question is about.
     let turn = player.solved_turn(slide.index);
@@ -279,11 +279,11 @@ fn play_beat(player: &mut Player, slides: &[Slide], stop: TalkPosition) -> Rende
     let is_asking = stop.is_step_start();
     let session = turn.session(is_asking).clone();
 
-    let is_new_run = slides[..stop.step_index()]
+    let is_new_run = slides[..stop.step_index]
         .last()
         .is_some_and(|previous| changes_run(&lesson, previous, slide));
     let stays_for_question = slides
-        .get(stop.step_index() + 1)
+        .get(stop.step_index + 1)
         .is_some_and(|next| next.question.is_some() && !changes_run(&lesson, slide, next));
     RenderedSlide {
         stage: slide.stage,
@@ -345,7 +345,7 @@ impl Talk {
         // The fields of `Talk` are public, so a caller may have edited its steps. Use the slides
         // only if they still match.
         let slide_names = deck.slides.iter().map(|slide| &slide.name);
-        let step_names = self.beats.iter().map(|step| &step.name);
+        let step_names = self.steps.iter().map(|step| &step.name);
         slide_names.eq(step_names).then_some(deck)
     }
 }

@@ -56,7 +56,7 @@ const fn is_horizontal(direction: Arrow) -> bool {
 
 /// Returns whether an arrow key selects nodes in numeric order instead of by screen position.
 fn moves_by_number(lab: &Lab, direction: Arrow) -> bool {
-    if lab.shows_detail_panes() {
+    if lab.shows_detail_panes {
         return false;
     }
     // A lesson's diagrams lay nodes out in various ways.
@@ -71,13 +71,13 @@ fn moves_by_number(lab: &Lab, direction: Arrow) -> bool {
 
 /// Selects the previous or the next node, wrapping around at the ends.
 fn move_by_number(lab: &mut Lab, direction: Arrow) {
-    let count = lab.scene.nodes.len();
+    let count = lab.snapshot.nodes.len();
     let current = lab.target_node().map_or(0, Address::index);
     let next = match direction {
         Arrow::Left | Arrow::Up => (current + count - 1) % count,
         Arrow::Right | Arrow::Down => (current + 1) % count,
     };
-    lab.select(Selection::Member(lab.scene.nodes[next].address));
+    lab.select(Selection::Member(lab.snapshot.nodes[next].address));
 }
 
 /// Selects the nearest item in `direction`. If there is none, up and down scroll the focused pane.
@@ -122,7 +122,7 @@ fn next_by_position(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Selecti
 /// default fault target.
 fn diagram_highlight(lab: &Lab) -> Selection {
     let is_service_graph = lab.session().scenario().services().is_some();
-    match (lab.selection(), lab.target_node()) {
+    match (lab.selection, lab.target_node()) {
         (Selection::Nothing, Some(target)) if is_service_graph => Selection::Member(target),
         (selection, _) => selection,
     }
@@ -132,11 +132,11 @@ fn diagram_highlight(lab: &Lab) -> Selection {
 /// right go to a caller or a dependency; up and down cycle through all services. Returns `None` if
 /// no such graph is shown.
 fn next_along_edges(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Address> {
-    if lab.shows_detail_panes() || lab.shows_sequence_diagram() {
+    if lab.shows_detail_panes || lab.shows_sequence_diagram() {
         return None;
     }
     let traffic = Flow::of(lab.session())?;
-    let services = &traffic.layout.parts;
+    let services = &traffic.layout.services;
     let is_service = |hit: &&Hit| hit.pane == DIAGRAM && hit.target != Selection::Nothing;
     let fits_on_screen = hits.iter().filter(is_service).count() >= services.len();
     if fits_on_screen {
@@ -146,7 +146,7 @@ fn next_along_edges(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Address
     let focused = service_graph::focused_instance(
         lab.session(),
         &lab.faults,
-        lab.selection(),
+        lab.selection,
         lab.target_node(),
     )?;
     let current = traffic.layout.index_of(focused)?;
@@ -155,7 +155,7 @@ fn next_along_edges(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Address
     let index = order.iter().position(|service| *service == current)?;
 
     let calls = |caller: usize, callee: usize| {
-        let dependencies = &services[caller].needs;
+        let dependencies = &services[caller].dependencies;
         caller != callee && dependencies.contains(&callee)
     };
     let next = match direction {
@@ -165,7 +165,7 @@ fn next_along_edges(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Address
         Arrow::Right => order.iter().find(|service| calls(current, **service)),
     };
     let next = next.copied().unwrap_or(current);
-    let mut instances = services[next].copies();
+    let mut instances = services[next].instances();
     instances.next()
 }
 

@@ -72,12 +72,12 @@ pub(super) fn draw_with(state: &State, notice: Notice, area: Rect, buf: &mut Buf
         return drawn;
     }
     // The speaker of a talk has blanked the screen.
-    if state.presenter().is_some_and(|presenter| presenter.is_blank) {
+    if state.presenter.as_deref().is_some_and(|presenter| presenter.is_blank) {
         buf.set_style(area, Style::reset().bg(Color::Black));
         return drawn;
     }
 
-    cells::paint(buf, area, state.theme.ink(StyleRole::Text));
+    cells::paint(buf, area, state.theme.style(StyleRole::Text));
     let context = state.context();
     let screen = notice.screen_area(area);
     let below_homework = draw_homework(&context, screen, buf);
@@ -160,7 +160,7 @@ fn draw_run(
             return controls.buttons(context.theme, area);
         }
     }
-    if lab.details || !overview::fits(area) {
+    if lab.shows_detail_panes || !overview::fits(area) {
         return draw_details(state, lab, area, buf, drawn);
     }
     with_run_view(context, lab, |run, options| {
@@ -219,7 +219,7 @@ fn draw_homework(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Rect {
     // Draw the status again, in colour, unless it has been wrapped.
     if !text_area.is_empty() && status.width() <= text_area.width.into() {
         let style = if is_solved { StyleRole::Contained } else { StyleRole::Active };
-        put(buf, text_area, 0, &status, context.theme.ink(style));
+        put(buf, text_area, 0, &status, context.theme.style(style));
     }
     below
 }
@@ -227,12 +227,12 @@ fn draw_homework(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Rect {
 fn draw_too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
     // No other key works now.
     let hint = clip("Ctrl-c quits", area.width.into());
-    put(buf, area, area.height / 2 + 1, &hint, theme.ink(StyleRole::Muted));
+    put(buf, area, area.height / 2 + 1, &hint, theme.style(StyleRole::Muted));
     views::too_small(theme, area, buf);
 }
 
 fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    let Some(overlay) = state.overlay() else { return };
+    let Some(overlay) = state.overlay.as_ref() else { return };
     // `draw_front` has already drawn a board or the explanation (`Why`). Any other overlay covers
     // the screen, whose rows must then not be clickable.
     if !matches!(overlay, Overlay::Board(_) | Overlay::Why) {
@@ -285,7 +285,8 @@ fn draw_details(
 /// Draws the detail panes, or the run's diagram if the screen is tall and the user has not asked
 /// for the panes.
 fn draw_panes(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer, hits: &mut Vec<Hit>) {
-    let shows_diagram = !lab.zoomed && !lab.details && area.height >= PORTRAIT_HEIGHT_MIN;
+    let shows_diagram =
+        !lab.zoomed && !lab.shows_detail_panes && area.height >= PORTRAIT_HEIGHT_MIN;
     with_run_view(context, lab, |run, options| {
         if shows_diagram {
             return side_by_side::alone(&run, options, lab.picture, area, buf, hits);
@@ -318,7 +319,7 @@ fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
     let is_page = matches!(state.front(), Front::Home | Front::Board(_));
     let (text, style) = match (&state.toast, &state.lab) {
         (Some(toast), _) => (toast.text.as_str(), StyleRole::Accent),
-        (None, Some(lab)) if !is_page => (lab.status_line().text.as_str(), lab.status_line().ink),
+        (None, Some(lab)) if !is_page => (lab.status_line.text.as_str(), lab.status_line.style),
         _ => return,
     };
 
@@ -335,7 +336,7 @@ fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
 
     clear_area(theme, area, buf);
     for (row, line) in (0..rows).zip(&lines) {
-        put(buf, area, row, line, theme.ink(style));
+        put(buf, area, row, line, theme.style(style));
     }
 }
 
@@ -399,7 +400,7 @@ pub fn aloud(state: &State) -> String {
         Front::Manual(lab) => manual::caption(lab),
         Front::Slide(..) if let Some((_, slide)) = slide::shown(&context) => describe_slide(slide),
         Front::Explanation(lab) | Front::Slide(lab, _) | Front::Lab(lab) => {
-            lab.status_line().text.clone()
+            lab.status_line.text.clone()
         }
     };
     state.theme.substitute_names(text).into_owned()

@@ -26,8 +26,8 @@ pub(in crate::tui) fn is_too_small(state: &State) -> bool {
 /// Handles the few keys that no keymap can change, and passes any other to the screen in front.
 pub(super) fn handle(state: &mut State, key: Key) {
     match key.code {
-        Code::Char('c') if key.held.control => state.quit_at_once(),
-        Code::Char('z') if key.held.control => state.suspend = true,
+        Code::Char('c') if key.modifiers.control => state.quit_at_once(),
+        Code::Char('z') if key.modifiers.control => state.suspend = true,
         Code::F(12) if state.options.panic_key => panic!("the panic key was pressed"),
         _ if is_too_small(state) => {}
         // The share dialog releases the mouse, so that the user can select its token. The terminal
@@ -39,7 +39,7 @@ pub(super) fn handle(state: &mut State, key: Key) {
 
 fn handle_on_screen(state: &mut State, key: Key) {
     state.toast = None;
-    let screen_before = state.place;
+    let screen_before = state.open_screen;
     let entry_before = state.home.selected;
 
     let key = as_digit(state, state.keymap.undo_terminal_quirks(key));
@@ -47,7 +47,7 @@ fn handle_on_screen(state: &mut State, key: Key) {
 
     // The demo cluster on the home screen (the showcase) runs only for a while. Keep it running
     // while the user navigates.
-    let has_moved = state.place != screen_before || state.home.selected != entry_before;
+    let has_moved = state.open_screen != screen_before || state.home.selected != entry_before;
     if has_moved && let Some(showcase) = &mut state.app_mut().showcase {
         showcase.wake();
     }
@@ -64,7 +64,7 @@ fn route(state: &mut State, key: Key) {
     if offer_to_lesson(state, key) {
         return;
     }
-    match state.overlay() {
+    match state.overlay.as_ref() {
         Some(Overlay::Palette(_)) => controllers::palette_keys::handle_key(state, key),
         Some(Overlay::Prompt(_)) => controllers::prompt_keys::handle_key(state, key),
         Some(Overlay::Glossary(_)) => controllers::drive_lesson::handle_glossary_key(state, key),
@@ -81,7 +81,7 @@ fn opens_help_from_text_field(state: &State, key: Key) -> bool {
 
 /// Offers a key to the open lesson, unless an overlay covers it. Returns whether it was handled.
 fn offer_to_lesson(state: &mut State, key: Key) -> bool {
-    if state.has_overlay() {
+    if state.overlay.is_some() {
         return false;
     }
     controllers::drive_lesson::key(state, key)
@@ -94,7 +94,7 @@ fn perform_binding(state: &mut State, key: Key) {
     // On a full-screen page, the quit key only closes the page, or the help over it.
     let is_on_page = matches!(state.front(), Front::Board(_));
     if command == Command::QUIT && is_on_page {
-        match state.overlay() {
+        match state.overlay.as_ref() {
             Some(Overlay::Help(_)) => state.close_overlay(),
             _ => controllers::open_full_screen_pages::go_back(state),
         }
@@ -107,7 +107,7 @@ fn perform_binding(state: &mut State, key: Key) {
 fn bound_command(state: &State, key: Key) -> Option<Command> {
     let keymap = &state.keymap;
     let scope = state.front().scope();
-    match state.overlay() {
+    match state.overlay.as_ref() {
         Some(Overlay::Help(_) | Overlay::Why | Overlay::Share(_)) => {
             keymap.dialog_command(Scope::Lab, key)
         }
@@ -130,14 +130,14 @@ fn available_lab_command(state: &State, key: Key) -> Option<Command> {
 /// Tells the user that the key does nothing.
 pub(super) fn refuse(state: &mut State) {
     let help = state.context().hints().name(Command::HELP);
-    state.say(format!("That key does nothing. Press {help} for help."));
+    state.show_toast(format!("That key does nothing. Press {help} for help."));
 }
 
 /// Maps a character on the digit row, such as `é` on AZERTY, to its digit, unless the user is
 /// typing text or the character has its own binding.
 fn as_digit(state: &mut State, key: Key) -> Key {
     let Code::Char(written) = key.code else { return key };
-    if state.has_text_input() || key.held != Modifiers::NONE || state.keymap.is_bound(key) {
+    if state.has_text_input() || key.modifiers != Modifiers::NONE || state.keymap.is_bound(key) {
         return key;
     }
     state.keymap.digit(written).map_or(key, |digit| Code::Char(digit).into())
@@ -150,7 +150,7 @@ pub(super) fn paste(state: &mut State, text: &str) {
         return;
     }
     if !state.has_text_input() {
-        return state.say("Pasted text is ignored here, because each key is a command.");
+        return state.show_toast("Pasted text is ignored here, because each key is a command.");
     }
     let line = text.split_whitespace().join(" ");
     for c in line.chars().filter(|c| !c.is_control()) {

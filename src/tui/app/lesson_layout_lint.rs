@@ -61,7 +61,7 @@ fn check_exercise(state: &mut State, name: &str, lesson: &Lesson) -> Vec<Problem
 /// Makes the tutor's current page the open screen, with `session` as its run.
 fn open_page(state: &mut State, name: &str, tutor: &Tutor, session: &Session) {
     let mut lab = Lab::new(session.clone(), name.to_owned());
-    lab.guide = Some(Box::new(LessonController::new(name.to_owned(), tutor.clone())));
+    lab.exercise = Some(Box::new(LessonController::new(name.to_owned(), tutor.clone())));
     lab.reset_view();
     state.open_run(lab);
 }
@@ -69,13 +69,13 @@ fn open_page(state: &mut State, name: &str, tutor: &Tutor, session: &Session) {
 /// Draws the open page at one size, and returns its first problem.
 fn check_page(state: &State, tutor: &Tutor, (width, height): (u16, u16)) -> Option<Problem> {
     let lab = state.lab.as_deref()?;
-    let exercise = lab.exercise()?;
+    let exercise = lab.exercise.as_deref()?;
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
     let Fit { hidden_rows, figure } =
         screen::draw(&state.context(), lab, exercise, buf.area, &mut buf, &mut Drawn::default());
 
     // The place of the step in the lesson file, which lists its steps under `beats`.
-    let path = [Field("beats"), Item(tutor.step_index())];
+    let path = [Field("steps"), Item(tutor.step_index())];
     let size = format!("at {width}x{height}");
     // Text that runs off the screen is allowed only on the lesson's last page, which lists the
     // sources and may scroll.

@@ -15,7 +15,6 @@
 //! `Front` lists what can be in front, from the home screen to a `Lab`, which is one simulated run
 //! with its view.
 
-mod accessors;
 mod arrow_keys;
 pub(crate) mod commands;
 pub mod controllers;
@@ -53,8 +52,6 @@ use crate::tui::incident;
 use crate::tui::screen_context::front::Front;
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
-#[doc(hidden)]
-pub use crate::compat::modules::tui_app::*;
 use crate::lab::Replay;
 use crate::tui::input::action::Action;
 
@@ -110,7 +107,7 @@ pub(crate) fn perform(state: &mut State, command: Command) {
 /// Offers a command to the help, a dialog, a full-screen page, a screen or an incident, whichever
 /// is in front. Returns whether it was handled.
 fn offer_to_front(state: &mut State, command: Command) -> bool {
-    match (state.overlay(), state.front()) {
+    match (state.overlay.as_ref(), state.front()) {
         (Some(Overlay::Help(scroll)), _) => {
             update_help(state, *scroll, command);
             true
@@ -149,7 +146,7 @@ fn run_or_refuse(state: &mut State, command: Command) {
     }
 
     match refusal {
-        Some(reason) => state.say(refusal_message(state, command, reason, is_second_heal)),
+        Some(reason) => state.show_toast(refusal_message(state, command, reason, is_second_heal)),
         None if is_second_heal => Command::Action(Action::HealAll).run(state),
         None => command.run(state),
     }
@@ -203,7 +200,7 @@ fn offer_to_incident(state: &mut State, command: Command) -> bool {
         incident::Handled::No => controllers::explanation_jumps::handle_jump_key(state, action),
         incident::Handled::Yes(message) => {
             if let Some(message) = message {
-                state.say(message);
+                state.show_toast(message);
             }
             true
         }
@@ -216,7 +213,7 @@ fn offer_to_incident(state: &mut State, command: Command) -> bool {
 
 /// Closes the share dialog, as any command does. Returns whether the command has no further effect.
 fn offer_to_share_dialog(state: &mut State, command: Command) -> bool {
-    state.clear_overlay();
+    state.overlay = None;
     if let Some(lab) = &state.lab
         && command == Command::PAGE_DOWN
         && state.context().can_present_run()
@@ -268,14 +265,14 @@ fn update_help(state: &mut State, scroll: usize, command: Command) {
         Command::PALETTE => {
             state.close_overlay();
             // The palette may have been open beneath the help.
-            if !matches!(state.overlay(), Some(Overlay::Palette(_))) {
+            if !matches!(state.overlay.as_ref(), Some(Overlay::Palette(_))) {
                 perform(state, command);
             }
             return;
         }
         _ => return state.close_overlay(),
     };
-    state.set_overlay(Overlay::Help(new_scroll.min(scroll_max)));
+    state.overlay = Some(Overlay::Help(new_scroll.min(scroll_max)));
 }
 
 /// Advances the application by `real_us` microseconds of wall-clock time. Work stops early when
@@ -304,7 +301,7 @@ fn advance(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> boo
 
     // In an exercise, hold the run still while a prompt or the glossary is open: the learner needs
     // time to read it, and some tasks depend on timing.
-    let is_reading = matches!(state.overlay(), Some(Overlay::Glossary(_)))
+    let is_reading = matches!(state.overlay.as_ref(), Some(Overlay::Glossary(_)))
         || matches!(state.base_overlay(), Some(Overlay::Prompt(_)));
     let is_in_exercise = state.lab.as_deref().is_some_and(Lab::is_in_exercise);
     if is_reading && is_in_exercise {
@@ -316,7 +313,7 @@ fn advance(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> boo
 /// Advances the run that is on the screen, and its explanation.
 fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
     let is_explanation_open = matches!(state.base_overlay(), Some(Overlay::Why));
-    let is_explanation_on_top = matches!(state.overlay(), Some(Overlay::Why));
+    let is_explanation_on_top = matches!(state.overlay.as_ref(), Some(Overlay::Why));
     if is_explanation_on_top {
         controllers::open_explanation::refresh(state);
     }
@@ -345,7 +342,7 @@ fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() ->
 
     controllers::navigate_talk::pause_if_reached(state);
     controllers::try_fix::open_wanted_fix(state);
-    if !state.has_overlay() && state.lab.as_deref().is_some_and(Lab::is_share_due) {
+    if !state.overlay.is_some() && state.lab.as_deref().is_some_and(Lab::is_share_due) {
         update(state, Action::Share);
     }
 }
@@ -356,8 +353,8 @@ fn stop_remedy_search(lab: &mut Lab) {
     if !lab.is_searching_for_fix() {
         return;
     }
-    match lab.remedy_search_mut() {
+    match lab.remedy_search.as_mut() {
         Some(search) if search.has_tested_all_fixes() => search.pause(true),
-        _ => lab.helps = None,
+        _ => lab.remedy_search = None,
     }
 }

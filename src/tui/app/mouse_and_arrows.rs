@@ -24,7 +24,7 @@ pub(crate) fn handle_mouse(state: &mut State, mouse: Mouse, at: Position) -> boo
         Mouse::Press if is_on_notice(state, at) => return false,
         Mouse::Press => handle_click(state, at),
         Mouse::Drag => {
-            if state.has_overlay() || pane_at(state, at) != Some(Pane::Timeline) {
+            if state.overlay.is_some() || pane_at(state, at) != Some(Pane::Timeline) {
                 return false;
             }
             seek_to(state, at);
@@ -89,7 +89,7 @@ fn click_target(state: &State, at: Position) -> ClickTarget {
 
 /// Gives a click to whatever is in front. `row` is the row of a list that was clicked, if any.
 fn click_front(state: &mut State, row: Option<usize>, at: Position) {
-    match (state.overlay(), state.front(), row) {
+    match (state.overlay.as_ref(), state.front(), row) {
         (Some(Overlay::Palette(_)), _, Some(row)) => controllers::palette_keys::choose(state, row),
         (Some(Overlay::Prompt(_)), _, Some(row)) => controllers::prompt_keys::choose(state, row),
         (Some(Overlay::Board(_)), _, row) => controllers::open_full_screen_pages::click(state, row),
@@ -143,7 +143,7 @@ fn seek_to(state: &mut State, at: Position) {
     let Some(instant) = timeline::instant_at(lab.session(), axis, at.x) else { return };
     lab.seek(Seek::Time(instant));
     // In the overview, leave no event selected after the seek.
-    if !lab.shows_detail_panes() {
+    if !lab.shows_detail_panes {
         lab.event = None;
     }
     lab.refresh();

@@ -16,7 +16,7 @@ use crate::tui::input::command::{Command, SMALLER_LARGER};
 use crate::tui::lab::Lab;
 use crate::tui::lab::comparison_menu::unfinished_setting;
 use crate::tui::overlays::fault_variant_menu;
-use crate::tui::overlays::modal_prompts::{Ask, Prompt, PromptList};
+use crate::tui::overlays::modal_prompts::{Prompt, PromptList, PromptPurpose};
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::{clear_area, put};
@@ -38,9 +38,9 @@ pub(super) fn draw_prompt(
             let selected = state.app().variant_index;
             fault_variant_menu::draw(&state.context(), *digit, selected, area, buf, drawn);
         }
-        Prompt::Text { ask, input, wrong: error } => {
-            draw_question(state, *ask, error.as_deref(), area, buf);
-            drawn.cursor = Some(draw_typed_text(&state.theme, *ask, input, area, buf));
+        Prompt::Text { purpose, input, error } => {
+            draw_question(state, *purpose, error.as_deref(), area, buf);
+            drawn.cursor = Some(draw_typed_text(&state.theme, *purpose, input, area, buf));
         }
         Prompt::Leave(action) => draw_leave_prompt(state, *action, area, buf, drawn),
         Prompt::Branch { .. } | Prompt::Other { .. } => {
@@ -50,7 +50,13 @@ pub(super) fn draw_prompt(
 }
 
 /// Draws a text prompt's question, or the error in its last answer, and a `>` in the last row.
-fn draw_question(state: &State, ask: Ask, error: Option<&str>, area: Rect, buf: &mut Buffer) {
+fn draw_question(
+    state: &State,
+    ask: PromptPurpose,
+    error: Option<&str>,
+    area: Rect,
+    buf: &mut Buffer,
+) {
     let mut prose = Prose::new(&state.theme, area.width);
     match error {
         Some(error) => prose.add_paragraph(0, StyleRole::Error, error),
@@ -61,13 +67,13 @@ fn draw_question(state: &State, ask: Ask, error: Option<&str>, area: Rect, buf: 
 }
 
 /// Returns a text prompt's question, adapted to the open incident or talk.
-fn question(state: &State, ask: Ask) -> Cow<'static, str> {
+fn question(state: &State, ask: PromptPurpose) -> Cow<'static, str> {
     let player = state.lab.as_ref().and_then(|lab| lab.incident.shown());
     match ask {
-        Ask::Time if let Some(player) = player => {
+        PromptPurpose::Time if let Some(player) = player => {
             format!("Go to which time? From {}.", player.incident.describe_period()).into()
         }
-        Ask::VOTE_COUNTS if let Some(presenter) = state.presenter() => {
+        PromptPurpose::VOTE_COUNTS if let Some(presenter) = state.presenter.as_deref() => {
             audience_votes::prompt(presenter.answer_count()).into()
         }
         _ => ask.question().into(),
@@ -77,7 +83,7 @@ fn question(state: &State, ask: Ask) -> Cow<'static, str> {
 /// Draws what the user has typed after the `>` in the last row. Returns the cursor's position.
 fn draw_typed_text(
     theme: &Theme,
-    ask: Ask,
+    ask: PromptPurpose,
     input: &Input,
     area: Rect,
     buf: &mut Buffer,
@@ -97,10 +103,10 @@ fn draw_typed_text(
     // see how others voted.
     let visible = input.value().chars().skip(scroll);
     let text: String = match ask {
-        Ask::VOTE_COUNTS => visible.map(|c| if c == ' ' { c } else { '•' }).collect(),
+        PromptPurpose::VOTE_COUNTS => visible.map(|c| if c == ' ' { c } else { '•' }).collect(),
         _ => visible.collect(),
     };
-    put(buf, line, 0, &text, theme.ink(StyleRole::Text));
+    put(buf, line, 0, &text, theme.style(StyleRole::Text));
 
     let cursor = input.visual_cursor().saturating_sub(scroll).min(width) as u16;
     Position::new(line.x + cursor, line.y)

@@ -61,7 +61,7 @@ pub(crate) type Sink<'a> = &'a mut dyn FnMut(&Buffer, u64);
 fn draw_picture(state: &State, buf: &mut Buffer) {
     let context = state.context();
     let area = buf.area;
-    buf.set_style(area, state.theme.ink(StyleRole::Text));
+    buf.set_style(area, state.theme.style(StyleRole::Text));
 
     if let Some((presenter, slide)) = slide::shown(&context) {
         let is_at_top = true;
@@ -76,7 +76,7 @@ fn draw_picture(state: &State, buf: &mut Buffer) {
     }
     with_run_view(&context, lab, |run, options| {
         // `asks` hides whatever would give away the answer to a question.
-        let options = ViewOptions { asks: true, ..options.clone() };
+        let options = ViewOptions { has_open_question: true, ..options.clone() };
         side_by_side::alone(&run, &options, lab.picture, area, buf, &mut Vec::new());
     });
 }
@@ -154,7 +154,7 @@ impl Camera {
 
     /// Sets the speed at which a run plays between two times. Returns the microseconds per frame.
     fn set_pace(self, lab: &mut Lab, from: Instant, to: Instant) -> u64 {
-        let mut pace = lab.pace;
+        let mut pace = lab.speed;
         let is_slow = pace.fill(to.since(from));
         // A short recording of the overview keeps the lab's own pacing, which follows one topic,
         // such as an election, at a time. Any other recording plays at the speed just fitted to its
@@ -162,7 +162,7 @@ impl Camera {
         if is_slow && !self.is_picture_only && lab.follows_topic() {
             lab.limits.end = Some(to);
         } else {
-            lab.pace = pace;
+            lab.speed = pace;
         }
         if is_slow { SMOOTH_FRAME_US } else { FRAME_US }
     }
@@ -174,7 +174,7 @@ impl Camera {
         (from, to): (TalkPosition, TalkPosition),
         sink: Sink<'_>,
     ) {
-        let Some(presenter) = state.presenter() else { return };
+        let Some(presenter) = state.presenter.as_deref() else { return };
         let talk = presenter.talk.clone();
 
         // Start one stop early, to record the motion that leads to the first.
@@ -213,16 +213,16 @@ fn has_ended(state: &State, end: Instant, is_story: bool) -> bool {
 /// question.
 fn pause_us(talk: &Talk, stop: TalkPosition) -> u64 {
     // `Opens` is the title, `Begins` the start of a step, and `Stands` its end.
-    let step = &talk.steps()[stop.step_index()];
+    let step = &talk.steps()[stop.step_index];
     match stop.phase {
-        Phase::Opens => reading_us(&talk.goal),
+        Phase::Title => reading_us(&talk.goal),
         // The question at the start of a step.
-        Phase::Begins => {
-            let text = step.asks.as_ref().map_or(&step.says, |poll| &poll.question);
+        Phase::StepStart => {
+            let text = step.poll.as_ref().map_or(&step.caption, |poll| &poll.question);
             2 * reading_us(text)
         }
         // The end of a step.
-        Phase::Stands => reading_us(&step.says),
+        Phase::StepEnd => reading_us(&step.caption),
     }
 }
 
@@ -232,7 +232,7 @@ pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
     let mut state = talk_rehearsal::open(talk);
     let mut size = HANDOUT_SIZE;
 
-    let has_slides = state.presenter().is_some_and(Presenter::has_slides);
+    let has_slides = state.presenter.as_deref().is_some_and(Presenter::has_slides);
     if has_slides {
         if let Some(first_question) = talk.stops().find(|stop| stop.is_step_start()) {
             navigate_talk::jump_to(&mut state, first_question);
@@ -242,7 +242,7 @@ pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
                 navigate_talk::jump_to(&mut state, last_stop);
             }
         }
-        if let Some(presenter) = state.presenter_mut()
+        if let Some(presenter) = state.presenter.as_deref_mut()
             && let Some(slide) = &mut presenter.slide
         {
             remove_emphasis(slide);

@@ -26,7 +26,7 @@ pub(super) const DIAGRAM_ROWS: isize = 5;
 pub(super) fn wheel(state: &mut State, pane: Option<Pane>, is_up: bool) {
     let rows = if is_up { -WHEEL_ROWS } else { WHEEL_ROWS };
     let arrow = if is_up { Command::UP } else { Command::DOWN };
-    match (state.overlay(), state.front()) {
+    match (state.overlay.as_ref(), state.front()) {
         (Some(Overlay::Help(_)), _) => {
             for _ in 0..WHEEL_ROWS {
                 perform(state, arrow);
@@ -86,7 +86,7 @@ fn scroll_exercise_or_pane(state: &mut State, pane: Option<Pane>, rows: isize) {
 /// Moves the keyboard focus to `pane` if the detail panes are shown. In the overview, the focus
 /// stays on the diagram.
 pub(super) fn focus_pane(lab: &mut Lab, pane: Pane) {
-    if lab.details && lab.focus != pane {
+    if lab.shows_detail_panes && lab.focus != pane {
         lab.focus = pane;
         lab.scroll = 0;
     }

@@ -69,7 +69,7 @@ impl Notice {
                 clear_area(theme, Rect { width: end - title.x, ..title }, buf);
             }
         }
-        put(buf, line, 0, &text, theme.ink(StyleRole::Selection));
+        put(buf, line, 0, &text, theme.style(StyleRole::Selection));
     }
 }
 

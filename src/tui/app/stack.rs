@@ -168,8 +168,8 @@ impl State {
     pub(crate) fn push_screen(&mut self, screen: impl Screen) {
         let covered_run = if screen.is_dialog() { None } else { self.lab.take() };
         self.app_mut().screens.push(Layer { screen: Box::new(screen), covered_run });
-        self.place = OpenScreen::Lab;
-        self.clear_overlay();
+        self.open_screen = OpenScreen::Lab;
+        self.overlay = None;
         self.after_run_changed();
     }
 
@@ -180,7 +180,7 @@ impl State {
             self.lab = covered_run;
         }
         if self.lab.is_none() && self.app().top().is_none() {
-            self.place = OpenScreen::Home;
+            self.open_screen = OpenScreen::Home;
         }
         self.after_run_changed();
     }
@@ -188,14 +188,14 @@ impl State {
     /// Closes the open run, and shows the screen behind it.
     pub(crate) fn reveal_screen(&mut self) {
         self.lab = None;
-        self.place = OpenScreen::Lab;
+        self.open_screen = OpenScreen::Lab;
         self.after_run_changed();
     }
 
     /// Closes the screens that a new run replaces: all of them if it starts from the home screen,
     /// and otherwise those that belong to the run before it.
     pub(super) fn make_way_for_run(&mut self) {
-        if self.place == OpenScreen::Home {
+        if self.open_screen == OpenScreen::Home {
             self.app_mut().screens.clear();
         } else {
             self.app_mut().screens.retain(|layer| !layer.belongs_to_run());
@@ -229,7 +229,7 @@ impl State {
     fn apply_requests(&mut self, requests: Vec<Request>) {
         for request in requests {
             match request {
-                Request::Notify(text) => self.say(text),
+                Request::Notify(text) => self.show_toast(text),
                 Request::Open(start) => self.open(start),
                 Request::Run(lab) | Request::RunAsAgreed(lab) => self.open_run(*lab),
                 Request::Glossary(text) => {
@@ -242,14 +242,16 @@ impl State {
                 Request::SitExam => exam::sit(self),
                 Request::Inject(digit) => open_full_screen_pages::start_with_fault(self, digit),
                 // What was opened from a list returns to that list.
-                Request::Home if self.home.is_in_list() => self.place = OpenScreen::Home,
+                Request::Home if self.home.is_in_list() => self.open_screen = OpenScreen::Home,
                 Request::Home => {
-                    self.place = OpenScreen::Home;
+                    self.open_screen = OpenScreen::Home;
                     self.home.selected = 0;
                 }
                 Request::Close => self.pop_screen(),
                 Request::Answer(answer) => {
-                    if let Some(exercise) = self.lab.as_deref_mut().and_then(Lab::exercise_mut) {
+                    if let Some(exercise) =
+                        self.lab.as_deref_mut().and_then(|lab| lab.exercise.as_deref_mut())
+                    {
                         exercise.record_answer(answer);
                     }
                     drive_lesson::step(self, Input::Next);
@@ -263,31 +265,31 @@ impl State {
         if !self.is_covering() {
             self.app_mut().overlays.clear();
         }
-        if let Some(covered) = self.over.replace(overlay) {
+        if let Some(covered) = self.overlay.replace(overlay) {
             self.app_mut().overlays.push(covered);
         }
     }
 
     pub(super) fn ask(&mut self, prompt: Prompt) {
-        self.set_overlay(Overlay::Prompt(prompt));
+        self.overlay = Some(Overlay::Prompt(prompt));
     }
 
     /// Closes the open overlay, and reopens the one that it covered, if any.
     pub(super) fn close_overlay(&mut self) {
         self.app_mut().places = None;
         self.app_mut().help = None;
-        self.over = if self.is_covering() { self.app_mut().overlays.pop() } else { None };
+        self.overlay = if self.is_covering() { self.app_mut().overlays.pop() } else { None };
     }
 
     /// Returns the open overlay, looking past the help, the palette and the glossary.
     pub(crate) fn base_overlay(&self) -> Option<&Overlay> {
-        if self.is_covering() { self.app().overlays.first() } else { self.overlay() }
+        if self.is_covering() { self.app().overlays.first() } else { self.overlay.as_ref() }
     }
 
     /// Returns whether the open overlay is one that can lie over another.
     const fn is_covering(&self) -> bool {
         matches!(
-            self.overlay(),
+            self.overlay.as_ref(),
             Some(Overlay::Help(_) | Overlay::Palette(_) | Overlay::Glossary(_))
         )
     }

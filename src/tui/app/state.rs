@@ -9,8 +9,6 @@ use std::collections::VecDeque;
 use ratatui::layout::Rect;
 
 use super::small_window::Notice;
-#[doc(hidden)]
-pub use crate::compat::types::tui_app_state::*;
 use crate::lab::{Names, Reopened, Session};
 use crate::tui::app::controllers;
 use crate::tui::boards::{Board, Lattice, Remedies, Table};
@@ -67,17 +65,17 @@ pub struct Toast {
 #[derive(Debug)]
 pub struct State {
     /// Which screen is open.
-    pub place: OpenScreen,
+    pub open_screen: OpenScreen,
     /// The open run, if any. It is paused while the home screen is shown.
     pub lab: Option<Box<Lab>>,
     /// The talk being presented, if any.
-    pub show: Option<Box<Presenter>>,
+    pub presenter: Option<Box<Presenter>>,
     /// State of the home screen: its entries and which one is selected.
     pub home: Home,
     /// The user's own lessons, as last read from disk.
-    pub own: Vec<UserLesson>,
+    pub user_lessons: Vec<UserLesson>,
     /// The open overlay, if any.
-    pub over: Option<Overlay>,
+    pub overlay: Option<Overlay>,
     /// The table of which protocols tolerate which failure classes, kept while it is closed so that
     /// it reopens with the same selection.
     pub table: Option<Box<Table>>,
@@ -90,7 +88,7 @@ pub struct State {
     /// The temporary status message that is on screen, if any.
     pub toast: Option<Toast>,
     /// Recent toast messages, newest last.
-    pub said: VecDeque<String>,
+    pub toast_history: VecDeque<String>,
     pub options: Options,
     pub keymap: Keymap,
     pub theme: Theme,
@@ -111,7 +109,7 @@ impl State {
     pub(crate) fn progress(&mut self, lesson: &str) -> crate::lessons::LessonProgress {
         let (progress, damage) = self.options.progress(lesson);
         if let Some(message) = damage {
-            self.say(message);
+            self.show_toast(message);
         }
         progress
     }
@@ -137,17 +135,17 @@ impl State {
         let theme = resolve_theme(&options, &options.theme);
 
         let mut state = State {
-            place: OpenScreen::Home,
+            open_screen: OpenScreen::Home,
             lab: None,
-            show: None,
+            presenter: None,
             home: Home::default(),
-            own: Vec::new(),
-            over: None,
+            user_lessons: Vec::new(),
+            overlay: None,
             table: None,
             lattice: None,
             remedies: None,
             toast: None,
-            said: VecDeque::new(),
+            toast_history: VecDeque::new(),
             keymap,
             theme: theme.unwrap_or_default(),
             drawn: Drawn::default(),
@@ -159,7 +157,7 @@ impl State {
         };
 
         if let Some(notice) = state.options.notice.take() {
-            state.say(notice);
+            state.show_toast(notice);
         }
         controllers::load_user_lessons::read(&mut state);
         state.report_keymap_errors(&keymap_errors);
@@ -171,26 +169,26 @@ impl State {
     fn report_keymap_errors(&mut self, errors: &[KeysError]) {
         let Some((first, others)) = errors.split_first() else { return };
         if others.is_empty() {
-            return self.say(first.to_string());
+            return self.show_toast(first.to_string());
         }
         // Every toast is logged, but only the last stays on screen.
         for error in others {
-            self.say(error.to_string());
+            self.show_toast(error.to_string());
         }
-        self.say(format!("{first} ({} more in the log)", others.len()));
+        self.show_toast(format!("{first} ({} more in the log)", others.len()));
     }
 
     /// Returns whether keyboard input goes to a text field.
     pub(crate) fn has_text_input(&self) -> bool {
         matches!(
-            self.overlay(),
+            self.overlay.as_ref(),
             Some(Overlay::Palette(_) | Overlay::Glossary(_) | Overlay::Prompt(Prompt::Text { .. }))
         )
     }
 
     /// Returns whether the dialog with the replay token is open.
     pub(super) const fn shows_token(&self) -> bool {
-        matches!(self.overlay(), Some(Overlay::Share(_)))
+        matches!(self.overlay.as_ref(), Some(Overlay::Share(_)))
     }
 
     /// Returns whether the terminal should report the mouse. While it does, some terminals cannot
@@ -212,7 +210,7 @@ impl State {
     /// Opens a run, or the home screen.
     pub fn open(&mut self, start: Start) {
         match start {
-            Start::Home => self.place = OpenScreen::Home,
+            Start::Home => self.open_screen = OpenScreen::Home,
             Start::Lab { scenario, seed, name } => {
                 self.open_run(Lab::new(Session::new(*scenario, seed), name));
             }
@@ -224,23 +222,24 @@ impl State {
             }
             Start::Described { described, seed, name } => {
                 let mut lab = Lab::new(Session::new(described.scenario, seed), name);
-                lab.asked = described.what_if.into_iter().map(|what_if| what_if.change).collect();
+                lab.what_ifs =
+                    described.what_if.into_iter().map(|what_if| what_if.change).collect();
                 self.open_run(lab);
             }
             Start::Replay { session, name } => self.open_run_paused(*session, name),
-            Start::Reopened { session, name, parted } => {
-                let reopened = Reopened { session: *session, parted: Some(parted) };
+            Start::Reopened { session, name, divergence } => {
+                let reopened = Reopened { session: *session, divergence: Some(divergence) };
                 let notes = reopened.notes();
                 self.open_run_paused(reopened.session, name);
-                self.say(notes.join("; "));
+                self.show_toast(notes.join("; "));
             }
             Start::Talk(presenter) => {
                 let stop = presenter.stop;
                 let notes = presenter.talk.replay_notes.join("; ");
-                self.show = Some(presenter);
+                self.presenter = Some(presenter);
                 controllers::navigate_talk::jump_to(self, stop);
                 if !notes.is_empty() {
-                    self.say(notes);
+                    self.show_toast(notes);
                 }
             }
             Start::Lesson(name) => controllers::drive_lesson::open(self, &name),
@@ -258,7 +257,7 @@ impl State {
     pub(crate) fn open_or_report(&mut self, start: Result<Start, String>) {
         match start {
             Ok(start) => self.discard_run(|state| state.open(start)),
-            Err(reason) => self.say(reason),
+            Err(reason) => self.show_toast(reason),
         }
     }
 
@@ -292,11 +291,11 @@ impl State {
 
         self.make_way_for_run();
         if let Some(note) = lab.session().scenario().retired_switches_note() {
-            self.say(note);
+            self.show_toast(note);
         }
         self.lab = Some(Box::new(lab));
-        self.place = OpenScreen::Lab;
-        self.clear_overlay();
+        self.open_screen = OpenScreen::Lab;
+        self.overlay = None;
         self.after_run_changed();
     }
 
@@ -311,13 +310,13 @@ impl State {
     }
 
     /// Shows a toast and logs its text.
-    pub fn say(&mut self, text: impl Into<String>) {
+    pub fn show_toast(&mut self, text: impl Into<String>) {
         let text = text.into();
         log::info!(target: "program", "{text}");
-        if self.said.len() == TOAST_HISTORY_MAX {
-            self.said.pop_front();
+        if self.toast_history.len() == TOAST_HISTORY_MAX {
+            self.toast_history.pop_front();
         }
-        self.said.push_back(text.clone());
+        self.toast_history.push_back(text.clone());
         self.toast = Some(Toast { text, ticks_left: TOAST_TICKS });
     }
 
@@ -351,14 +350,14 @@ impl State {
     /// Returns whether a full-screen page or a screen of the stack is computing its results.
     fn is_computing(&self) -> bool {
         let is_board_busy =
-            matches!(self.overlay(), Some(Overlay::Board(board)) if board.is_busy());
+            matches!(self.overlay.as_ref(), Some(Overlay::Board(board)) if board.is_busy());
         is_board_busy || self.screen().is_some_and(Screen::is_busy)
     }
 
     /// Returns whether the home screen's cluster is visible, and may move.
     pub(super) fn shows_showcase(&self) -> bool {
-        let is_on_home_page = self.place == OpenScreen::Home && !self.home.is_in_list();
-        is_on_home_page && !self.has_overlay() && !self.options.reduced_motion
+        let is_on_home_page = self.open_screen == OpenScreen::Home && !self.home.is_in_list();
+        is_on_home_page && !self.overlay.is_some() && !self.options.reduced_motion
     }
 
     /// Returns whether anything on the screen advances without user input.
@@ -366,7 +365,7 @@ impl State {
         self.shown_lab_ref().is_some_and(Lab::is_busy)
             || self.screen().is_some_and(Screen::is_playing)
             || self.is_showcase_playing()
-            || self.presenter().is_some_and(Presenter::is_animating)
+            || self.presenter.as_deref().is_some_and(Presenter::is_animating)
     }
 
     fn is_showcase_playing(&self) -> bool {
@@ -375,7 +374,7 @@ impl State {
 
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is
     /// animated then, so a frame can spend longer on the computation.
-    pub fn only_asks(&self) -> bool {
+    pub fn is_computing_while_paused(&self) -> bool {
         let is_run_paused = self.shown_lab_ref().is_some_and(|lab| !lab.running);
         self.is_computing() || (is_run_paused && self.is_busy())
     }
@@ -383,16 +382,16 @@ impl State {
     /// Switches to the named theme, or shows a message if it does not exist.
     pub fn take_theme(&mut self, name: &str) {
         let Some(theme) = resolve_theme(&self.options, name) else {
-            return self.say(format!("There is no theme `{name}`."));
+            return self.show_toast(format!("There is no theme `{name}`."));
         };
         self.theme = theme.with_names(self.scenario().map_or_default(Names::of));
 
         let Some(save_theme) = self.app().keep_theme else { return };
         // A talk's theme is chosen for the room and is not saved. A talk ignores the saved theme.
         if self.is_presenting() {
-            self.say(format!("Theme: {name}. To start a talk with it, add --theme {name}."));
+            self.show_toast(format!("Theme: {name}. To start a talk with it, add --theme {name}."));
         } else if let Err(reason) = save_theme(name) {
-            self.say(reason);
+            self.show_toast(reason);
         }
     }
 
@@ -402,7 +401,7 @@ impl State {
             (Some(Overlay::Board(board)), ..) => Front::Board(board),
             (Some(Overlay::Why), _, Some(lab)) => Front::Explanation(lab),
             (_, Some(screen), _) => Front::Screen(screen),
-            (_, None, Some(lab)) => Front::of_run(lab, self.presenter()),
+            (_, None, Some(lab)) => Front::of_run(lab, self.presenter.as_deref()),
             (_, None, None) => Front::Home,
         }
     }
@@ -432,9 +431,9 @@ impl State {
             is_in_home_list: self.home.is_in_list(),
             practice: &self.app().practice,
             short_path: self.app().short_path,
-            open_screen: self.place,
+            open_screen: self.open_screen,
             lab: self.lab.as_deref(),
-            presenter: self.presenter(),
+            presenter: self.presenter.as_deref(),
             home_entries: self.home.listed.as_deref().unwrap_or_default(),
             settings: self.app().settings.as_ref(),
             has_earlier_settings: !self.app().history.is_empty(),
@@ -445,6 +444,21 @@ impl State {
             theme: &self.theme,
             size: self.screen_size(),
         }
+    }
+
+    pub(crate) const fn is_presenting(&self) -> bool {
+        self.presenter.is_some()
+    }
+
+    /// Returns whether the open run is on the screen, and not hidden behind the home screen.
+    pub(crate) fn is_in_lab(&self) -> bool {
+        self.open_screen == OpenScreen::Lab
+    }
+
+    /// Quits without asking for confirmation.
+    pub(super) const fn quit_at_once(&mut self) {
+        self.quit = true;
+        self.at_once = true;
     }
 }
 

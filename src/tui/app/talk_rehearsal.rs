@@ -19,8 +19,6 @@ use unicode_width::UnicodeWidthStr;
 
 use super::state::State;
 use super::{controllers, draw};
-#[doc(hidden)]
-pub use crate::compat::types::tui_app_talk_rehearsal::*;
 use crate::lessons::course::usage::Usage;
 use crate::sim::rng::mix;
 use crate::talks::audience_votes::Votes;
@@ -101,12 +99,12 @@ fn overview_headline(lab: &Lab) -> String {
     let active = lab.session().active_findings();
     let run = RunView {
         session: lab.session(),
-        scene: &lab.scene,
-        standing: &active,
+        snapshot: &lab.snapshot,
+        active_findings: &active,
         faults: &lab.faults,
-        chains: &lab.chains,
+        chains: &lab.explanations,
     };
-    Headline::read(&RunSummary::read(&run)).word
+    Headline::read(&RunSummary::read(&run)).status
 }
 
 /// Returns whether the run's status headline matches the one that the talk expects, ignoring case
@@ -124,7 +122,7 @@ fn check_variant_headlines(talk: &Talk) -> Vec<RehearsalProblem> {
         let runs = VariantRuns::default().at(talk, TalkPosition::step_end(index), plays);
         for (variant, (name, session)) in step.beside.iter().zip(runs) {
             let headline = verdict(&Lab::new(session, String::new()));
-            let expected = &variant.shows;
+            let expected = &variant.verdict;
             if !expected.is_empty() && !headline_matches(&headline, expected) {
                 problems.push(RehearsalProblem::Error(format!(
                     "{}: the headline of `{name}` is {headline}; the talk expects {expected}",
@@ -198,9 +196,11 @@ fn play_to_stop(state: &mut State, frame_us: u64) {
 
 /// Returns whether the talk is paused at `stop` with nothing covering the screen.
 fn is_paused_at(state: &State, stop: TalkPosition) -> bool {
-    let (Some(presenter), Some(lab)) = (state.presenter(), &state.lab) else { return false };
+    let (Some(presenter), Some(lab)) = (state.presenter.as_deref(), &state.lab) else {
+        return false;
+    };
     let is_moving = lab.running || presenter.is_animating();
-    let is_covered = presenter.is_blank || state.has_overlay();
+    let is_covered = presenter.is_blank || state.overlay.is_some();
     presenter.stop == stop && !is_moving && !is_covered && presenter.is_on_script(lab)
 }
 
@@ -213,7 +213,7 @@ pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
     let mut screen = blank_screen();
     draw::draw(state, screen.area, &mut screen);
     let verdict = shown_headline(state, stop);
-    let card = match (state.presenter(), &state.lab) {
+    let card = match (state.presenter.as_deref(), &state.lab) {
         (Some(presenter), Some(lab)) => presenter.card(lab),
         _ => None,
     };
@@ -222,9 +222,9 @@ pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
 
 /// Returns the slide's headline, or the run's headline if there is no slide.
 fn shown_headline(state: &State, stop: TalkPosition) -> String {
-    let presenter = state.presenter();
+    let presenter = state.presenter.as_deref();
     let expected =
-        presenter.map_or("", |presenter| &presenter.talk.steps()[stop.step_index()].shows);
+        presenter.map_or("", |presenter| &presenter.talk.steps()[stop.step_index].verdict);
     if let Some(slide) = presenter.and_then(|presenter| presenter.slide.as_ref()) {
         return slide.headline.clone();
     }
@@ -243,7 +243,7 @@ fn shown_headline(state: &State, stop: TalkPosition) -> String {
 
 /// Presses random keys, to simulate audience questions. `salt` is the seed.
 pub fn try_things(state: &mut State, salt: u64) {
-    let saved_talk = state.presenter().map(TalkSnapshot::of);
+    let saved_talk = state.presenter.as_deref().map(TalkSnapshot::of);
     let saved_options = state.options.clone();
     let saved_theme = state.theme.clone();
 
@@ -257,7 +257,7 @@ pub fn try_things(state: &mut State, salt: u64) {
     // The random keys may have opened the vote prompt or entered audience votes, and votes persist
     // for the rest of the talk. Close the prompt and restore the earlier votes.
     if controllers::talk_votes::is_vote_prompt_open(state) {
-        state.clear_overlay();
+        state.overlay = None;
     }
     // Choosing a theme, ending the talk and starting another are meant to last, so undo them too.
     state.options = saved_options;
@@ -297,13 +297,14 @@ impl TalkSnapshot {
 
     /// Reopens the talk if it has been closed, restores its votes and unblanks the screen.
     fn restore(self, state: &mut State) {
-        let is_open = state.presenter().is_some_and(|presenter| presenter.name == self.name);
+        let is_open =
+            state.presenter.as_deref().is_some_and(|presenter| presenter.name == self.name);
         if !is_open {
             let mut presenter = Presenter::new(self.name, self.talk);
             presenter.stop = self.stop;
             state.open(Start::Talk(Box::new(presenter)));
         }
-        if let Some(presenter) = state.presenter_mut() {
+        if let Some(presenter) = state.presenter.as_deref_mut() {
             presenter.votes = self.votes;
             presenter.is_blank = false;
         }
@@ -351,7 +352,7 @@ fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<RehearsalProblem
     // notes.
     if deck.is_authored {
         problems.extend(layout_warnings(&report, &text).into_iter().map(RehearsalProblem::Warning));
-        if stop.is_step_end() && presenter.talk.steps()[stop.step_index()].notes.trim().is_empty() {
+        if stop.is_step_end() && presenter.talk.steps()[stop.step_index].notes.trim().is_empty() {
             problems.push(RehearsalProblem::Error("no speaker notes".to_owned()));
         }
     }
@@ -382,7 +383,7 @@ fn layout_warnings(report: &FigureReport, screen_text: &str) -> Vec<String> {
 fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     let headline = &shown.verdict;
-    let expected = &step.shows;
+    let expected = &step.verdict;
     let has_expectation = shown.stop.is_step_end() && !expected.is_empty();
     if has_expectation && !headline_matches(headline, expected) {
         let message = format!("the headline is {headline}; the talk expects {expected}");
@@ -403,7 +404,7 @@ fn caption_warnings(step: &TalkStep, shown: &RehearsedScreen) -> Vec<String> {
 
     let mut warnings = Vec::new();
     if shown.stop.is_step_end() {
-        for number in numbers_not_on_screen(&step.says, shown, &lines) {
+        for number in numbers_not_on_screen(&step.caption, shown, &lines) {
             warnings.push(format!("the text mentions {number}, which is not on the screen"));
         }
     }
@@ -435,7 +436,7 @@ fn check(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
     }
 
     let mut state = open(talk);
-    let has_slides = state.presenter().is_some_and(Presenter::has_slides);
+    let has_slides = state.presenter.as_deref().is_some_and(Presenter::has_slides);
     if has_slides {
         problems.extend(check_slides(&mut state, talk));
         problems.dedup();
@@ -451,7 +452,7 @@ fn check_slides(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
     for stop in talk.stops() {
         controllers::navigate_talk::jump_to(state, stop);
         for problem in check_slide(state, stop).unwrap_or_default() {
-            problems.push(problem.at(&talk.steps()[stop.step_index()].name));
+            problems.push(problem.at(&talk.steps()[stop.step_index].name));
         }
     }
     problems
@@ -461,7 +462,7 @@ fn check_slides(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
 fn check_older_talk(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     for screen in screens {
-        let step = &talk.steps()[screen.stop.step_index()];
+        let step = &talk.steps()[screen.stop.step_index];
         for problem in check_step(step, screen) {
             problems.push(problem.at(&step.name));
         }
@@ -499,10 +500,9 @@ pub(crate) fn rehearsal(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<Re
         if expected != Some(&screen) {
             let text =
                 format!("the screen differs after random key presses; it shows {}", screen.verdict);
-            problems
-                .push(RehearsalProblem::Warning(text).at(&talk.steps()[stop.step_index()].name));
+            problems.push(RehearsalProblem::Warning(text).at(&talk.steps()[stop.step_index].name));
         }
-        try_things(state, mix(salt ^ stop.step_index() as u64));
+        try_things(state, mix(salt ^ stop.step_index as u64));
     });
     (screens, problems)
 }

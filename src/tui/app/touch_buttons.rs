@@ -23,16 +23,16 @@ pub struct Button {
     /// The key that the button presses, in keymap notation such as `enter`.
     pub key: String,
     /// The button's label, one or two words long.
-    pub does: String,
+    pub label: String,
 }
 
 impl Button {
     fn new(key: impl Into<String>, does: impl Into<String>) -> Button {
-        Button { key: key.into(), does: does.into() }
+        Button { key: key.into(), label: does.into() }
     }
 
     /// Parses a button's `key` into the key that it presses.
-    pub fn pressed(key: &str) -> Option<Key> {
+    pub fn parse_key(key: &str) -> Option<Key> {
         parse(key)
     }
 }
@@ -61,7 +61,7 @@ const LAB_BUTTONS: [(Command, &str); 12] = [
 
 /// Returns an on-screen button for each key that the user can press on the current screen.
 pub fn of(state: &State) -> Vec<Button> {
-    let mut buttons = match state.overlay() {
+    let mut buttons = match state.overlay.as_ref() {
         None | Some(Overlay::Board(_)) => screen_buttons(state),
         Some(Overlay::Help(_) | Overlay::Glossary(_)) => fixed_buttons(&SCROLL_BUTTONS),
         Some(Overlay::Why) => vec![
@@ -77,7 +77,7 @@ pub fn of(state: &State) -> Vec<Button> {
     };
     // Give every overlay a way to close it. A board is treated as a screen, and has the common
     // keys.
-    if !matches!(state.overlay(), None | Some(Overlay::Board(_))) {
+    if !matches!(state.overlay.as_ref(), None | Some(Overlay::Board(_))) {
         buttons.push(Button::new("esc", "back"));
     }
     // The user's keymap may leave a command without a key.
@@ -142,7 +142,7 @@ fn screen_buttons(state: &State) -> Vec<Button> {
             offered_buttons(&context, &run_offers::of_incident(lab))
         }
         Front::Exercise(lab, exercise) => exercise_buttons(state, lab, exercise),
-        Front::Lab(lab) if lab.details => {
+        Front::Lab(lab) if lab.shows_detail_panes => {
             let pane_buttons = offered_buttons(&context, &run_offers::of_details(lab));
             injectable_classes(state).chain(pane_buttons).collect()
         }
@@ -150,8 +150,8 @@ fn screen_buttons(state: &State) -> Vec<Button> {
     };
 
     for button in offered_buttons(&context, &context.common_offers()) {
-        let key = Button::pressed(&button.key);
-        let has_button = buttons.iter().any(|known| Button::pressed(&known.key) == key);
+        let key = Button::parse_key(&button.key);
+        let has_button = buttons.iter().any(|known| Button::parse_key(&known.key) == key);
         if !has_button {
             buttons.push(button);
         }
@@ -228,7 +228,7 @@ fn buttons_for_offer(keymap: &Keymap, offer: &Offer) -> Vec<Button> {
             None => Vec::new(),
         },
     };
-    keys.into_iter().map(|key| Button::new(key, offer.does)).collect()
+    keys.into_iter().map(|key| Button::new(key, offer.label)).collect()
 }
 
 #[cfg(test)]
@@ -242,17 +242,17 @@ mod tests {
     fn every_key_that_is_shown_has_a_button_and_every_button_is_a_key() {
         let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
         for key in ["", "enter", "8", "esc", "t", "T", "esc", "?", "esc", ":", "esc"] {
-            if let Some(key) = Button::pressed(key) {
+            if let Some(key) = Button::parse_key(key) {
                 app::input(&mut state, key);
             }
             let buttons = of(&state);
-            assert!(buttons.iter().all(|button| Button::pressed(&button.key).is_some()));
+            assert!(buttons.iter().all(|button| Button::parse_key(&button.key).is_some()));
             assert!(!buttons.is_empty(), "after `{key}`");
         }
         let lab = state.lab.as_ref().expect("it runs");
         let buttons = of(&state);
         for (_, label) in key_hints::run_controls(&state.context(), lab).keys {
-            assert!(buttons.iter().any(|button| button.does == label), "{label}");
+            assert!(buttons.iter().any(|button| button.label == label), "{label}");
         }
         assert!(buttons.contains(&Button::new("6", "Byzantine")));
     }
@@ -263,10 +263,10 @@ mod tests {
         let mut state = State::new(first, Options::default()).expect("the standard keys");
         for _ in 0..10 {
             let buttons = of(&state);
-            if buttons.iter().any(|button| button.key == "2" && button.does == "choose") {
+            if buttons.iter().any(|button| button.key == "2" && button.label == "choose") {
                 return;
             }
-            app::input(&mut state, Button::pressed(&buttons[0].key).expect("it is a key"));
+            app::input(&mut state, Button::parse_key(&buttons[0].key).expect("it is a key"));
             app::tick(&mut state, 100_000, &mut || false);
         }
         panic!("it asks nothing: {:?}", of(&state));

@@ -67,7 +67,8 @@ impl State {
         then: impl FnOnce(&mut State) + Send + Sync + 'static,
     ) {
         // Anything that is opened from the home screen replaces the stack of screens too.
-        let loses_screen = self.place == OpenScreen::Home && self.app().unsaved_work().is_some();
+        let loses_screen =
+            self.open_screen == OpenScreen::Home && self.app().unsaved_work().is_some();
         if self.has_unsaved_run() || loses_screen { ask(self, command, then) } else { then(self) }
     }
 }
@@ -89,7 +90,7 @@ pub(super) fn ask(
 pub(super) fn answer(state: &mut State, action: Action, key: Key) {
     let pending = state.app_mut().pending.take();
     let command = state.keymap.dialog_command(Scope::Lab, key);
-    state.clear_overlay();
+    state.overlay = None;
 
     let asked_about = pending.as_ref().map_or(action.into(), |pending| pending.command);
     let agrees = command == Some(asked_about)
@@ -109,7 +110,7 @@ pub(super) fn answer(state: &mut State, action: Action, key: Key) {
 
 /// Brings the unsaved run to the front, because only its own screen can save it.
 fn show_unsaved_run(state: &mut State) {
-    state.place = OpenScreen::Lab;
+    state.open_screen = OpenScreen::Lab;
     if state.screen().is_some_and(Screen::is_dialog) {
         state.handle_requests(vec![Request::Close]);
     }

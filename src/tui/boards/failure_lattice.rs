@@ -95,7 +95,7 @@ impl Lattice {
     /// the claim is not checked yet.
     pub(super) fn selected_run(&self) -> Option<Result<Start, String>> {
         let proved = self.claim_results.get(self.selected)?;
-        let name = format!("{}, {}", proved.by.title(), proved.of.title());
+        let name = format!("{}, {}", proved.simulator_class.title(), proved.of.title());
         // The result holds a replay token, a string from which its run can be recreated.
         let opened = Replay::from_token(&proved.token).and_then(|replay| replay.open());
         Some(match opened {
@@ -117,7 +117,7 @@ impl Lattice {
         let mut list_area = top;
         if area.width >= DIAGRAM_SCREEN_WIDTH_MIN {
             for (row, line) in (0..).zip(DIAGRAM) {
-                put(buf, top, row, line, theme.ink(StyleRole::Text));
+                put(buf, top, row, line, theme.style(StyleRole::Text));
             }
             prose.add_paragraph(1, StyleRole::Muted, LEGEND);
             list_area = Rect { x: top.x + DIAGRAM_WIDTH, width: top.width - DIAGRAM_WIDTH, ..top };
@@ -143,9 +143,10 @@ impl Lattice {
             let style = if index == self.selected { StyleRole::Selection } else { style };
             // The usual wording of this claim is too long for the row. Use a short one, and leave
             // the long one to the legend.
-            let relation = if claim == Claim::Harms { "can harm like" } else { claim.words() };
-            let line = format!("{mark} {} {relation} {}", arrow.by.title(), arrow.of.title());
-            put(buf, area, index as u16, &clip(&line, usize::from(area.width)), theme.ink(style));
+            let relation = if claim == Claim::Harms { "can harm like" } else { claim.phrase() };
+            let line =
+                format!("{mark} {} {relation} {}", arrow.simulator_class.title(), arrow.of.title());
+            put(buf, area, index as u16, &clip(&line, usize::from(area.width)), theme.style(style));
         }
     }
 
@@ -162,7 +163,7 @@ impl Lattice {
         };
         // Each number is a rank. If space is short, the highest ranks are left out.
         prose.add_blank_row(2);
-        prose.add_paragraph(0, StyleRole::Text, arrow.says);
+        prose.add_paragraph(0, StyleRole::Text, arrow.explanation);
         prose.add_paragraph(0, style, &evidence);
         prose.add_paragraph(3, StyleRole::Muted, arrow.source);
     }
@@ -175,13 +176,13 @@ fn draw_bounds(theme: &Theme, area: Rect, buf: &mut Buffer) {
     if usize::from(area.height) <= BOUNDS.len() || usize::from(area.width) < heading.len() {
         return;
     }
-    put(buf, area, 0, heading, theme.ink(StyleRole::Title));
+    put(buf, area, 0, heading, theme.style(StyleRole::Title));
     for (row, bound) in (1..).zip(BOUNDS) {
         let synchronous = bound.synchronous;
         let asynchronous =
             if bound.asynchronous == "none" { "impossible" } else { bound.asynchronous };
         let line =
             format!("{:<26} {synchronous:<12} {asynchronous:<13} {}", bound.title(), bound.partial);
-        put(buf, area, row, &line, theme.ink(StyleRole::Text));
+        put(buf, area, row, &line, theme.style(StyleRole::Text));
     }
 }

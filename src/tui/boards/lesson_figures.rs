@@ -48,7 +48,7 @@ pub(in crate::tui) fn draw_hierarchy(theme: &Theme, area: Rect, buf: &mut Buffer
     let area = draw_caption(theme, "Failure models ", area, buf);
     let (legend, diagram) = HIERARCHY.split_last().expect("it has rows");
     for (row, line) in (0..).zip(diagram) {
-        put(buf, area, row, line, theme.ink(StyleRole::Title));
+        put(buf, area, row, line, theme.style(StyleRole::Title));
     }
     let (_, below) = split_top(area, diagram.len() as u16);
     Canvas { buf, theme, area }.paragraph(below, StyleRole::Muted, legend);
@@ -98,8 +98,8 @@ fn tolerance_grid(hidden: &[ToleranceCell], width: u16) -> Grid {
 
 /// Draws a horizontal rule with a caption, and returns the area below it.
 fn draw_caption(theme: &Theme, caption: &str, area: Rect, buf: &mut Buffer) -> Rect {
-    put(buf, area, 0, &"─".repeat(area.width.into()), theme.ink(StyleRole::Border));
-    put(buf, area, 0, caption, theme.ink(StyleRole::Muted));
+    put(buf, area, 0, &"─".repeat(area.width.into()), theme.style(StyleRole::Border));
+    put(buf, area, 0, caption, theme.style(StyleRole::Muted));
     let (_, below) = split_top(area, 1);
     below
 }

@@ -19,7 +19,7 @@ const DETAIL_ROWS: u16 = 10;
 /// Draws the list of mechanisms with their on/off states, and the description of the selected one.
 pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut Buffer) {
     let Some(lab) = context.lab else { return };
-    let switches = &lab.scene.switches;
+    let switches = &lab.snapshot.switches;
     // Three more rows are needed: two for the border, and one for the scroll hint below the list.
     let height = (switches.len() as u16 + DETAIL_ROWS + 3).min(area.height);
     let inner = draw_centred_box(context.theme, area, WIDTH_MAX, height, " Mechanisms ", buf);
@@ -33,9 +33,9 @@ pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut
             if is_on { ("● on ", StyleRole::Contained) } else { ("○ off", StyleRole::Muted) };
         let style = if index == selected { StyleRole::Selection } else { style };
         let text = format!("{mark}  {}", mechanisms::setting_title(switch));
-        put(buf, inner, row, &text, context.theme.ink(style));
+        put(buf, inner, row, &text, context.theme.style(style));
     }
-    put(buf, inner, list_height as u16, &viewport.hint(), context.theme.ink(StyleRole::Muted));
+    put(buf, inner, list_height as u16, &viewport.hint(), context.theme.style(StyleRole::Muted));
 
     let mut prose = Prose::new(context.theme, inner.width);
     if let Some((switch, _)) = switches.get(selected) {
@@ -54,7 +54,11 @@ fn describe(switch: &str, prose: &mut Prose<'_>) {
     if let Some(mechanism) = mechanisms::of_switch(switch) {
         let protection = format!("Protects against: {}", mechanism.contains);
         prose.add_paragraph(0, StyleRole::Contained, &protection);
-        prose.add_paragraph(1, StyleRole::Error, &format!("Does not cover: {}", mechanism.misses));
+        prose.add_paragraph(
+            1,
+            StyleRole::Error,
+            &format!("Does not cover: {}", mechanism.does_not_contain),
+        );
         prose.add_paragraph(2, StyleRole::Text, &format!("Cost: {}", mechanism.costs));
         prose.add_paragraph(3, StyleRole::Muted, mechanism.source);
     } else if let Some(rule) = mechanisms::rules::describe(switch) {
@@ -79,7 +83,8 @@ mod tests {
         let mut switches = Vec::new();
         for entry in builtin::clusters() {
             let session = Session::new(Scenario::plain("t", (entry.make)(), 4), 1);
-            switches.extend(Lab::new(session, String::new()).scene.switches.iter().map(|it| it.0));
+            switches
+                .extend(Lab::new(session, String::new()).snapshot.switches.iter().map(|it| it.0));
         }
         assert!(switches.contains(&"cooperative"));
         switches.retain(|it| {

@@ -284,7 +284,7 @@ mod tests {
         app::update(&mut state, Action::Table);
         let left = drawn(&state);
         app::input(&mut state, Code::Enter);
-        assert!(state.over.is_none(), "the run of a cell is open");
+        assert!(state.overlay.is_none(), "the run of a cell is open");
         app::update(&mut state, Action::Table);
         assert_eq!(drawn(&state), left);
     }

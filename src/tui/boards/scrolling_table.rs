@@ -104,7 +104,7 @@ impl Grid {
         for (y, row) in (heading_rows..).zip(viewport.range()) {
             let style =
                 if self.selected_row == Some(row) { StyleRole::Accent } else { StyleRole::Text };
-            put(buf, area, y, &clip(&self.rows[row].label, label_width), theme.ink(style));
+            put(buf, area, y, &clip(&self.rows[row].label, label_width), theme.style(style));
         }
 
         let mut x = label_width + gap;
@@ -116,7 +116,7 @@ impl Grid {
 
         let footer = self.footer(viewport.hint(), &columns);
         let footer_y = heading_rows + viewport.shown as u16;
-        put(buf, area, footer_y, &clip(&footer, width), theme.ink(StyleRole::Muted));
+        put(buf, area, footer_y, &clip(&footer, width), theme.style(StyleRole::Muted));
     }
 
     /// Draws a column's heading, aligned at the bottom, and its cells in `rows`.
@@ -132,7 +132,7 @@ impl Grid {
         let heading_rows = self.heading_rows();
         let heading_style = if is_selected_column { StyleRole::Active } else { StyleRole::Muted };
         for (y, line) in (0..heading_rows).rev().zip(self.headings[column].lines().rev()) {
-            put(buf, area, y, line, theme.ink(heading_style));
+            put(buf, area, y, line, theme.style(heading_style));
         }
 
         let width = self.column_width(column);
@@ -140,7 +140,7 @@ impl Grid {
             let GridCell { style, text } = &self.rows[row].cells[column];
             let is_selected = is_selected_column && self.selected_row == Some(row);
             let style = if is_selected { StyleRole::Selection } else { *style };
-            put(buf, area, y, &format!("{text:<width$}"), theme.ink(style));
+            put(buf, area, y, &format!("{text:<width$}"), theme.style(style));
         }
     }
 

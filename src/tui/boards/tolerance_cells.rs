@@ -13,7 +13,7 @@ use crate::experiments::tolerance::{
 use crate::faults::Class;
 use crate::lab::Session;
 use crate::lab::parse::name_lookup;
-use crate::lab::replay::MOVES_MAX;
+use crate::lab::replay::REPLAY_STEPS_MAX;
 use crate::sim::Instant;
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::paragraphs::Prose;
@@ -158,8 +158,8 @@ pub(super) fn describe(cell: &Cell, prose: &mut Prose<'_>) {
         add_detail(prose, rank, detail.label, &detail.text);
     }
     if let Ok(entry) = name_lookup::protocol(&cell.protocol) {
-        add_detail(prose, 4, "Built for", entry.bears);
-        add_detail(prose, 4, "Broken by", entry.breaks);
+        add_detail(prose, 4, "Built for", entry.tolerates);
+        add_detail(prose, 4, "Broken by", entry.fails_under);
     }
 }
 
@@ -183,7 +183,7 @@ fn worst_run(cell: &Cell) -> Option<Start> {
     let worst = cell.worst.as_ref()?;
     let name = scenario.title.clone();
     let mut session = Session::new(scenario, worst.seed);
-    session.advance_to(Instant(worst.at.0), MOVES_MAX);
+    session.advance_to(Instant(worst.at.0), REPLAY_STEPS_MAX);
     Some(Start::Replay { session: Box::new(session), name })
 }
 

@@ -202,7 +202,7 @@ impl Plot<'_> {
 
             // From ten minutes on, show whole minutes.
             let label = match measured.0 / Span::secs(60).0 {
-                ..10 => format!("▲ measured: {}", durations::span(measured)),
+                ..10 => format!("▲ measured: {}", durations::format_duration(measured)),
                 minutes => format!("▲ measured: {minutes} min"),
             };
             painter.canvas.put(last_x + 2, self.area.y, &label, StyleRole::Error);
@@ -221,7 +221,7 @@ impl Plot<'_> {
 
     fn draw_silence_axis(&self, painter: &mut Painter<'_, '_>) {
         let area = self.area;
-        let top_label = durations::span(self.timeline.top);
+        let top_label = durations::format_duration(self.timeline.top);
         let left = area.x - 1 - width(&top_label).min(LEFT_MARGIN - 1);
         painter.put((left, area.y), &top_label, StyleRole::Muted);
 

@@ -99,7 +99,7 @@ impl Anchors {
         for (target, style) in highlights {
             for tinted in self.tinted.iter().filter(|area| area.is(target.scene_index, &target.id))
             {
-                canvas.buf.set_style(tinted.place, canvas.theme.ink(style));
+                canvas.buf.set_style(tinted.place, canvas.theme.style(style));
             }
             highlight(canvas, target.place, style);
         }
@@ -211,7 +211,7 @@ fn stage_style_of(claim: &Claim) -> Option<StyleRole> {
 /// Returns the colour of a fault, an error or a failure, if the last cell of `place` is drawn in one.
 fn stage_style_at(canvas: &Canvas<'_>, place: Rect) -> Option<StyleRole> {
     let cell = canvas.buf.cell((place.right() - 1, place.y))?;
-    CHAIN_STYLES.into_iter().find(|style| canvas.theme.ink(*style).fg == Some(cell.fg))
+    CHAIN_STYLES.into_iter().find(|style| canvas.theme.style(*style).fg == Some(cell.fg))
 }
 
 /// Shows `place` in reverse video.
@@ -223,6 +223,6 @@ fn highlight(canvas: &mut Canvas<'_>, place: Rect, style: StyleRole) {
         && is_free(place.right());
     let area =
         if is_padded { Rect { x: place.x - 1, width: place.width + 2, ..place } } else { place };
-    canvas.buf.set_style(area, canvas.theme.ink(style));
+    canvas.buf.set_style(area, canvas.theme.style(style));
     canvas.buf.set_style(area, Style::new().add_modifier(Modifier::REVERSED));
 }

@@ -97,7 +97,7 @@ impl Diagram {
             let timeout = &events[source];
             let Some(silence) = timeout.silence else { continue };
 
-            let text = format!("{} silent", durations::span(silence));
+            let text = format!("{} silent", durations::format_duration(silence));
             let shape = Shape::Note(Some('┊'), StyleRole::Title);
             let note = Row::new(timeout.at.0, timeout.from, shape, text);
             let fold = Row::new(timeout.at.0, timeout.from, Shape::Fold, String::new());

@@ -216,7 +216,7 @@ fn the_last_page_offers_the_missed_questions_the_exercises_and_the_moments() {
         assert!(course_lesson.exercises.len() == 2 && page.contains(title), "{page}");
         app::input(&mut state, Code::Char(key));
         let lab = state.shown_lab().expect("it has opened");
-        assert_eq!(lab.guide.is_some(), key == '1');
+        assert_eq!(lab.exercise.is_some(), key == '1');
     }
 }
 

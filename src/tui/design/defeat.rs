@@ -160,12 +160,12 @@ fn served_per_bin(assessment: &Assessment<'_>) -> Vec<u32> {
 
 /// Groups the nodes by zone, in the order in which the zones first appear.
 fn zones(session: &Session) -> Vec<Zone> {
-    let scene = session.scene();
-    let terminology = &session.scenario().protocol.entry().words;
-    let has_zones = !scene.places.iter().map(|place| &place.zone).all_equal();
+    let scene = session.snapshot();
+    let terminology = &session.scenario().protocol.entry().terminology;
+    let has_zones = !scene.locations.iter().map(|place| &place.zone).all_equal();
 
     let mut zones: Vec<Zone> = Vec::new();
-    for (node, place) in scene.nodes.iter().zip(scene.places.iter()) {
+    for (node, place) in scene.nodes.iter().zip(scene.locations.iter()) {
         let state = match node.process_state() {
             ProcessState::Up => terminology.role(node.status().role).to_string(),
             ProcessState::Paused => "PAUSED".to_owned(),

@@ -233,7 +233,7 @@ impl Screen for Designer {
         out_of_time: &mut dyn FnMut() -> bool,
     ) -> Vec<Request> {
         let Some(result) = self.test_design(out_of_time) else { return Vec::new() };
-        let save_progress = &context.options.keep;
+        let save_progress = &context.options.save_progress;
         // `Saved` makes the home screen rebuild its entries. It is sent even if saving fails.
         match save_progress(records::PROGRESS_NAME, &result) {
             Ok(()) => vec![Request::Saved],

@@ -65,7 +65,7 @@ fn the_tutorial_goes_from_the_question_through_a_defeat_to_par() {
             "{defeat}"
         );
         press(&mut state, "l");
-        assert_eq!(state.lab.as_ref().map(|lab| lab.session().scene().nodes.len()), Some(2));
+        assert_eq!(state.lab.as_ref().map(|lab| lab.session().snapshot().nodes.len()), Some(2));
         assert_eq!(press(&mut state, "\x1b"), defeat);
         let passed = press(&mut state, &format!("{back}k>\n"));
         assert!(passed.contains("which is par") && passed.contains("attempt 2"), "{passed}");

@@ -125,7 +125,7 @@ impl Style<'_> {
             Block::Confidence => self.markdown(HOW_SURE, Title),
             Block::Reason => self.markdown(WHY, Title),
             Block::Choice { .. } | Block::Options(_) => Vec::new(),
-            Block::Probe { letter, tries: experiment, found } => {
+            Block::Probe { letter, label: experiment, found } => {
                 let text = match found {
                     Some(result) => format!("{experiment} → {result}"),
                     None => experiment.clone(),
@@ -139,13 +139,15 @@ impl Style<'_> {
             }
             Block::Reply { to: verdict, text, .. } => {
                 let style = if *verdict == Reply::Wrong { Failure } else { Title };
-                self.labelled((style, verdict.word()), text, Text)
+                self.labelled((style, verdict.prefix()), text, Text)
             }
             Block::Hint { number, of, text } => {
                 self.labelled((Accent, &format!("Hint {number} of {of}:")), text, Text)
             }
             Block::Lanes(lanes) => run_timelines::rows(lanes, self.width.into()),
-            Block::Sides { .. } | Block::Said { .. } => self.markdown(&block.plain(), Text),
+            Block::Sides { .. } | Block::AnswerSummary { .. } => {
+                self.markdown(&block.plain(), Text)
+            }
             Block::Source(text) => self.labelled((Muted, "Source:"), text, Muted),
         }
     }

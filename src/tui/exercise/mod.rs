@@ -41,7 +41,7 @@ pub fn draw(page: &Page, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let (text_area, key_area) = split_bottom(below_header, keys.len() as u16);
 
     let mut canvas = Canvas { buf, theme, area };
-    let step_of_total = StepCount { reached: page.step_number(), total: page.of };
+    let step_of_total = StepCount { reached: page.step_number(), total: page.step_count };
     page::draw_header(&page.title, step_of_total, area, &mut canvas);
     draw_rows(&keys, key_area, &mut canvas);
     draw_rows(&text, text_area, &mut canvas);
@@ -66,6 +66,6 @@ fn text_rows(page: &Page, theme: &Theme, width: u16) -> Vec<Spans> {
 
 fn key_rows<'a>(page: &Page, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     let hints: Vec<KeyHint> =
-        page.offers.iter().map(|offer| (offer.key.clone(), offer.does.to_owned())).collect();
+        page.offers.iter().map(|offer| (offer.key.clone(), offer.label.to_owned())).collect();
     key_row::wrap(Row::new(theme), &hints, width.into())
 }

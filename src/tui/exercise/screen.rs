@@ -60,7 +60,7 @@ pub(in crate::tui) fn draw(
 
     let area = page::area(screen);
     let mut canvas = Canvas { buf, theme: context.theme, area };
-    let steps = StepCount { reached: lesson.page.step_number(), total: lesson.page.of };
+    let steps = StepCount { reached: lesson.page.step_number(), total: lesson.page.step_count };
     page::draw_header(&lesson.page.title, steps, area, &mut canvas);
     let (_, below_header) = split_top(area, 1);
     let body = draw_keys(context, lab, lesson, below_header, canvas.buf, drawn);
@@ -246,7 +246,7 @@ fn needed_key_hints(context: &Context<'_>, lab: &Lab, lesson: &LessonController)
             Some(command) => context.hints().name(command),
             None => offer.key.clone(),
         };
-        hints.push((key, offer.does.to_owned()));
+        hints.push((key, offer.label.to_owned()));
     }
 
     for (command, label) in [

@@ -160,7 +160,7 @@ fn text_rows(context: &Context<'_>, lesson: &LessonController, width: u16) -> Ve
                 rows = labelled(theme, (Contained, "✓ DONE"), (Text, text), width);
             }
             // The learner was shown the solution.
-            Block::Reply { to: Reply::Told, text, .. } => {
+            Block::Reply { to: Reply::Revealed, text, .. } => {
                 rows = labelled(theme, (Accent, "SHOWN"), (Text, text), width);
             }
             Block::Reply { to: Reply::Wrong, text, .. } => {
@@ -240,7 +240,7 @@ pub(super) fn key_hints(
     let mut optional = Vec::new();
 
     let may_inject = lesson.locked().is_none();
-    if may_inject && lab.scene.nodes.len() > 1 {
+    if may_inject && lab.snapshot.nodes.len() > 1 {
         let target = lab.target_node().map_or_else(String::new, |node| format!(" ({node})"));
         let label = context.theme.substitute_names(format!("target{target}")).into_owned();
         needed.push((context.hints().hint(&LEFT_RIGHT), label));
@@ -249,8 +249,8 @@ pub(super) fn key_hints(
     for offer in &lesson.page.offers {
         let Some(command) = command_for(&offer.input) else { continue };
         match hint_priority(&offer.input, attempt.phase) {
-            Priority::Needed => needed.push(hint(command, offer.does)),
-            Priority::Optional => optional.push(hint(command, offer.does)),
+            Priority::Needed => needed.push(hint(command, offer.label)),
+            Priority::Optional => optional.push(hint(command, offer.label)),
             Priority::Omitted => {}
         }
     }

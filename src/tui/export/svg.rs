@@ -15,8 +15,6 @@ use ratatui::style::{Color, Modifier};
 use unicode_width::UnicodeWidthStr;
 
 use super::svg_glyphs;
-#[doc(hidden)]
-pub use crate::compat::types::tui_export_svg::*;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Cell width, in SVG units.
@@ -69,7 +67,7 @@ impl ExportPalette {
     /// and background colours.
     pub fn of(theme: &Theme) -> ExportPalette {
         let base = ExportPalette::under(theme);
-        let text = theme.ink(StyleRole::Text);
+        let text = theme.style(StyleRole::Text);
         ExportPalette {
             foreground: base.colour(text.fg.unwrap_or_default(), base.foreground),
             background: base.colour(text.bg.unwrap_or_default(), base.background),

@@ -201,7 +201,7 @@ pub(super) fn course_progress(context: &Context<'_>) -> impl Iterator<Item = Les
 /// Says how many questions are due for review, if any are.
 pub(super) fn due_review<'a>(context: &Context<'a>) -> Option<&'a str> {
     let review = find_listed_lesson(context, builtin_content::REVIEW_ENTRY)?;
-    Some(&review.line)
+    Some(&review.description)
 }
 
 fn lesson_status(context: &Context<'_>, name: &str) -> LessonStatus {
@@ -350,7 +350,7 @@ fn listed_entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
 
 /// Assigns a lesson, scenario or saved run to its page.
 fn listed_entry(listed: &HomeEntry) -> Entry<'_> {
-    let HomeEntry { room: kind, name, line: description, .. } = listed;
+    let HomeEntry { kind, name, description, .. } = listed;
     let target = Target::Choice(Choice::Listed(listed));
     let user_file = |heading| Entry {
         heading,
@@ -395,6 +395,6 @@ fn builtin_lesson_entry<'a>(listed: &HomeEntry, target: Target<'a>) -> Option<En
     Some(Entry {
         status: Some(LessonStatus::from_entry(listed)),
         lesson: is_in_course.then_some(index),
-        ..Entry::new(page, target, &name, &listed.line)
+        ..Entry::new(page, target, &name, &listed.description)
     })
 }

@@ -22,8 +22,6 @@ use ratatui::layout::{Constraint, Rect};
 use self::entries::{Entry, Page, TOP_ENTRIES, Target, entries};
 use self::showcase::Showcase;
 use super::screen_context::startup_options::HomeEntry;
-#[doc(hidden)]
-pub use crate::compat::modules::tui_home::*;
 use crate::lessons::EXAM;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEFT_RIGHT, UP_DOWN};
@@ -68,7 +66,7 @@ pub(super) fn file_stem(name: &str) -> &str {
 
 /// Lists the runs and lessons that can be chosen. Whatever is open comes first.
 pub(super) fn all_choices<'a>(context: &Context<'a>) -> Vec<Choice<'a>> {
-    let open_run = context.lab.map(|lab| match lab.exercise() {
+    let open_run = context.lab.map(|lab| match lab.exercise.as_deref() {
         Some(exercise) => exercise.page.title.as_str(),
         None => lab.name.as_str(),
     });

@@ -25,7 +25,7 @@ fn to_search_entry(index: usize, entry: Entry<'_>) -> Option<SearchEntry> {
         Target::Protocol(_) => ("protocol", format!("{name} cluster")),
         Target::OnCall | Target::Design(None) => ("practice", name),
         Target::Design(Some(_)) => ("brief", about.clone()),
-        Target::Choice(Choice::Listed(HomeEntry { room: EntryKind::Replay, .. })) => {
+        Target::Choice(Choice::Listed(HomeEntry { kind: EntryKind::Replay, .. })) => {
             ("saved", name)
         }
         Target::Choice(_) => return None,

@@ -43,8 +43,8 @@ impl Showcase {
 
         // Playback has a fixed set of speeds. Step down through them until `SLOWDOWN` ms of real
         // time simulate at most 1 ms. `within` converts real microseconds to simulated ones.
-        while lab.pace.within(SLOWDOWN * 1_000) > Span(1_000) {
-            let has_slowed = lab.pace.slower();
+        while lab.speed.within(SLOWDOWN * 1_000) > Span(1_000) {
+            let has_slowed = lab.speed.slower();
             if !has_slowed {
                 break;
             }

@@ -3,32 +3,30 @@
 //! If a file becomes invalid or unreadable, its last valid version stays loaded and the error is
 //! shown.
 
-#[doc(hidden)]
-pub use crate::compat::types::tui_home_user_lessons::*;
 use crate::lab::Report;
 use crate::lessons::{Lesson, read_lesson};
-use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry, OwnLesson};
+use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry, UserLessonFile};
 
 /// A lesson loaded from one of the user's files.
 #[derive(Clone, Debug)]
 pub struct UserLesson {
-    file: OwnLesson,
+    file: UserLessonFile,
     /// The last version that loaded without errors.
     pub lesson: Option<Lesson>,
     /// The file's current error, as a one-line message.
-    pub wrong: Option<String>,
+    pub error: Option<String>,
 }
 
 impl UserLesson {
     /// Parses a file. If that fails, the lesson stays at its `last_valid` version.
-    fn read(file: OwnLesson, last_valid: Option<Lesson>) -> UserLesson {
+    fn read(file: UserLessonFile, last_valid: Option<Lesson>) -> UserLesson {
         let parsed = match &file.text {
             Ok(text) => read_lesson(&file.name, text).map_err(|report| in_a_line(&report)),
             Err(read_error) => Err(read_error.clone()),
         };
         match parsed {
-            Ok(lesson) => UserLesson { file, lesson: Some(lesson), wrong: None },
-            Err(error) => UserLesson { file, lesson: last_valid, wrong: Some(error) },
+            Ok(lesson) => UserLesson { file, lesson: Some(lesson), error: None },
+            Err(error) => UserLesson { file, lesson: last_valid, error: Some(error) },
         }
     }
 
@@ -40,8 +38,13 @@ impl UserLesson {
     /// Returns the lesson's entry, which shows the file's error or else the lesson's title.
     pub(crate) fn home_entry(&self) -> HomeEntry {
         let title = self.lesson.as_ref().map(|lesson| lesson.title.clone());
-        let line = self.wrong.clone().or(title).unwrap_or_default();
-        HomeEntry { room: EntryKind::Lesson, name: self.name().to_owned(), protocol: "", line }
+        let description = self.error.clone().or(title).unwrap_or_default();
+        HomeEntry {
+            kind: EntryKind::Lesson,
+            name: self.name().to_owned(),
+            protocol: "",
+            description,
+        }
     }
 }
 
@@ -52,7 +55,7 @@ pub fn in_a_line(report: &Report) -> String {
 }
 
 /// Updates `lessons` to match `files`, and returns whether anything changed.
-pub(crate) fn update(lessons: &mut Vec<UserLesson>, files: Vec<OwnLesson>) -> bool {
+pub(crate) fn update(lessons: &mut Vec<UserLesson>, files: Vec<UserLessonFile>) -> bool {
     if files.iter().eq(lessons.iter().map(|lesson| &lesson.file)) {
         return false;
     }

@@ -48,7 +48,7 @@ pub(in crate::tui) fn draw_cascade(
     }
 
     Clear.render(area, buf);
-    buf.set_style(area, theme.ink(StyleRole::Text));
+    buf.set_style(area, theme.style(StyleRole::Text));
     draw_rows(&page, area, buf);
     page.len() as u16
 }

@@ -294,14 +294,14 @@ fn cycle_target(lab: &mut Lab, action: Action) -> Option<String> {
     let names = Names::of(scenario);
     let targets = scenario.first_instances();
 
-    let current = targets.iter().position(|node| Selection::Member(*node) == lab.selection());
+    let current = targets.iter().position(|node| Selection::Member(*node) == lab.selection);
     let index = match current {
         None => 0,
         Some(current) if action == Action::NextPane => (current + 1) % targets.len(),
         Some(current) => (current + targets.len() - 1) % targets.len(),
     };
     let node = *targets.get(index)?;
-    lab.aim = Selection::Member(node);
+    lab.selection = Selection::Member(node);
     Some(format!("The keys 1 to 9 now inject faults into {}.", names.name(node)?))
 }
 

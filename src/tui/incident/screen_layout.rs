@@ -151,7 +151,7 @@ impl<'a> View<'a> {
     /// about an event hides it or its labels, so as not to give the answer away.
     pub fn visibility(&self, step: usize) -> Visibility {
         let id = &self.incident.step(step).id;
-        self.lab.exercise().map_or(Visibility::Shown, |exercise| exercise.visibility(id))
+        self.lab.exercise.as_deref().map_or(Visibility::Shown, |exercise| exercise.visibility(id))
     }
 
     /// Lists the incident's visible events in chronological order.
@@ -199,7 +199,8 @@ pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
 
 /// Returns the state of the incident view, if the run is shown in that view.
 pub(super) fn shown_player(lab: &Lab) -> Option<&IncidentPlayer> {
-    let is_side_by_side = lab.exercise().is_some_and(|exercise| exercise.beside().is_some());
+    let is_side_by_side =
+        lab.exercise.as_deref().is_some_and(|exercise| exercise.beside().is_some());
     if is_side_by_side {
         return None;
     }
@@ -228,7 +229,7 @@ pub(crate) fn draw_still(
     let keymap = crate::tui::input::keymap::Keymap::default();
     let controls =
         Controls { keys: Vec::new(), ..crate::tui::lab::build_control_hints::of_picture(&keymap) };
-    buf.set_style(buf.area, theme.ink(StyleRole::Text));
+    buf.set_style(buf.area, theme.style(StyleRole::Text));
     draw(&lab, &controls, theme, buf.area, buf);
 }
 
@@ -252,7 +253,7 @@ pub(in crate::tui) fn draw(
 ) -> bool {
     let talk_page = controls.card.as_ref().and_then(|card| card.page.as_ref());
     // Of a talk's own pages, only a question (`Asks`) is drawn with this view.
-    if talk_page.is_some_and(|page| *page != TalkPage::Asks) {
+    if talk_page.is_some_and(|page| *page != TalkPage::Question) {
         return false;
     }
     let Some(player) = lab.incident.shown() else { return false };
@@ -330,7 +331,7 @@ fn footer<'a>(
     theme: &'a Theme,
     width: u16,
 ) -> Vec<Row<'a>> {
-    let message = match &controls.said {
+    let message = match &controls.message {
         Some(notice) if !notice.is_empty() => Some(notice.clone()),
         _ if view.player.pending_seek.is_some() => Some("Simulating…".to_owned()),
         _ if view.player.is_share_pending => {

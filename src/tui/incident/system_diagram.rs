@@ -327,7 +327,7 @@ impl<'a> SystemDiagram<'a> {
                 self.draw_label(element, text, label_area, buf);
 
                 let purpose = self.purpose(does, area.width - 2);
-                let purpose = Line::styled(purpose, self.theme.ink(StyleRole::Muted)).centered();
+                let purpose = Line::styled(purpose, self.theme.style(StyleRole::Muted)).centered();
                 self.draw_box(lines, self.border(services).title_bottom(purpose), body, buf);
             }
             Element::Link { .. } => self.draw_link(element, body, buf),
@@ -336,7 +336,7 @@ impl<'a> SystemDiagram<'a> {
 
     fn draw_centred(&self, row: &Row<'_>, area: Rect, buf: &mut Buffer) {
         let left = area.width.saturating_sub(row.width() as u16) / 2;
-        cells::paint(buf, area, self.theme.ink(StyleRole::Text));
+        cells::paint(buf, area, self.theme.style(StyleRole::Text));
         row.draw(Rect { x: area.x + left, width: area.width - left, ..area }, buf);
     }
 
@@ -367,12 +367,12 @@ impl<'a> SystemDiagram<'a> {
             .flat_map(|fault| &fault.services)
             .any(|target| services.contains(target));
         let mark = if is_targeted { "▲" } else { "" };
-        Block::bordered().title(Line::styled(mark, self.theme.ink(StyleRole::Active)))
+        Block::bordered().title(Line::styled(mark, self.theme.style(StyleRole::Active)))
     }
 
     fn draw_box(&self, lines: &[Vec<Case>], border: Block<'_>, area: Rect, buf: &mut Buffer) {
         if self.hides_status {
-            Block::bordered().border_style(self.theme.ink(StyleRole::Border)).render(area, buf);
+            Block::bordered().border_style(self.theme.style(StyleRole::Border)).render(area, buf);
             let unknown = Row::new(self.theme).say(StyleRole::Muted, "?");
             self.draw_centred(&unknown, area.inner(Margin::new(1, 2)), buf);
             return;
@@ -383,7 +383,7 @@ impl<'a> SystemDiagram<'a> {
             Some(worst) if worst > Tone::Good => tone_style(worst),
             _ => StyleRole::Border,
         };
-        border.border_style(self.theme.ink(border_style)).render(area, buf);
+        border.border_style(self.theme.style(border_style)).render(area, buf);
 
         // Indent the lines by one column if the longest still fits with the indent and both
         // borders.

@@ -17,12 +17,12 @@ pub(super) struct UserFault {
     pub is_healed: bool,
 }
 
-/// Lists the faults that the user injected (`Origin::Hand`), including those that are healed.
+/// Lists the faults that the user injected (`Origin::User`), including those that are healed.
 pub(super) fn list(lab: &Lab) -> Vec<UserFault> {
     let session = lab.session();
     let mut user_faults = Vec::new();
     for (fault, status) in &lab.faults {
-        if fault.origin != Origin::Hand {
+        if fault.origin != Origin::User {
             continue;
         }
         let names = Names::of(session.scenario());
@@ -30,7 +30,7 @@ pub(super) fn list(lab: &Lab) -> Vec<UserFault> {
         user_faults.push(UserFault {
             sample: (fault.at.0 / PERIOD.0) as usize,
             class: crate::faults::class(&fault.spec).title(),
-            effect: names.tell(&fault_descriptions::broke(session, fault)),
+            effect: names.substitute_names(&fault_descriptions::describe_effect(session, fault)),
             services: targets.iter().filter_map(|&target| service_name(&names, target)).collect(),
             is_healed: *status == FaultStatus::Healed,
         });

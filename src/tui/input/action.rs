@@ -188,7 +188,7 @@ pub struct Entry {
     /// The action's display name.
     pub name: &'static str,
     /// A one-line description of the action, shown in the help screen and the palette.
-    pub says: &'static str,
+    pub description: &'static str,
     /// The action's label in the footer. Adjacent actions with the same label are merged.
     pub hint: Option<&'static str>,
     /// The section of the help screen that lists the action.
@@ -196,8 +196,6 @@ pub struct Entry {
 }
 
 pub use crate::compat::commands::*;
-#[doc(hidden)]
-pub use crate::compat::types::tui_app_action::*;
 
 fn entries() -> impl Iterator<Item = &'static Entry> {
     ACTIONS.iter().chain(TALK_ACTIONS)
@@ -318,7 +316,7 @@ mod tests {
             }
             let listed = ACTIONS.iter().filter(|other| other.action == entry.action).count();
             assert_eq!(listed, 1, "{}", entry.id);
-            assert!(entry.says.ends_with('.'), "{}", entry.says);
+            assert!(entry.description.ends_with('.'), "{}", entry.description);
         }
         for (former, id) in FORMER_NAMES {
             assert_eq!(find(former).map(|found| found.id), Some(id), "{former}");

@@ -34,14 +34,14 @@ fn convert_mouse(event: MouseEvent) -> Event {
 impl From<&KeyEvent> for Key {
     fn from(key: &KeyEvent) -> Key {
         let is_held = |modifier| key.modifiers.contains(modifier);
-        let held = Modifiers {
+        let modifiers = Modifiers {
             control: is_held(KeyModifiers::CONTROL),
             alt: is_held(KeyModifiers::ALT),
             // Some terminals report Shift-Tab only as `BackTab`, without the modifier.
             shift: is_held(KeyModifiers::SHIFT) || key.code == KeyCode::BackTab,
             command: is_held(KeyModifiers::SUPER),
         };
-        Key { code: convert_key_code(key.code), held }
+        Key { code: convert_key_code(key.code), modifiers }
     }
 }
 

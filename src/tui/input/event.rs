@@ -34,7 +34,7 @@ pub enum Mouse {
 pub struct Key {
     pub code: Code,
     /// The modifier keys that were held down.
-    pub held: Modifiers,
+    pub modifiers: Modifiers,
 }
 
 /// Identifies a key, without the modifiers that were held with it.
@@ -94,7 +94,7 @@ impl Modifiers {
 
 impl From<Code> for Key {
     fn from(code: Code) -> Key {
-        Key { code, held: Modifiers::NONE }
+        Key { code, modifiers: Modifiers::NONE }
     }
 }
 

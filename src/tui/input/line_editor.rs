@@ -14,7 +14,7 @@ pub fn type_into(line: &mut Input, key: Key) {
 /// Maps a key to an edit, following shell conventions.
 fn edit_for_key(key: Key) -> Option<InputRequest> {
     use InputRequest as Edit;
-    Some(match (key.code, key.held) {
+    Some(match (key.code, key.modifiers) {
         (Code::Backspace, Modifiers::NONE) | (Code::Char('h'), Modifiers::CONTROL) => {
             Edit::DeletePrevChar
         }
@@ -56,12 +56,12 @@ mod tests {
     fn a_line_is_typed_and_changed_as_in_a_shell() {
         let mut line = Input::default();
         "one two".chars().for_each(|c| type_into(&mut line, Code::Char(c).into()));
-        type_into(&mut line, Key { code: Code::Backspace, held: Modifiers::ALT });
+        type_into(&mut line, Key { code: Code::Backspace, modifiers: Modifiers::ALT });
         type_into(&mut line, Code::Home.into());
-        type_into(&mut line, Key { code: Code::Char('N'), held: Modifiers::SHIFT });
+        type_into(&mut line, Key { code: Code::Char('N'), modifiers: Modifiers::SHIFT });
         assert_eq!((line.value(), line.cursor()), ("None ", 1));
-        type_into(&mut line, Key { code: Code::Char('x'), held: Modifiers::ALT });
-        type_into(&mut line, Key { code: Code::Char('k'), held: Modifiers::CONTROL });
+        type_into(&mut line, Key { code: Code::Char('x'), modifiers: Modifiers::ALT });
+        type_into(&mut line, Key { code: Code::Char('k'), modifiers: Modifiers::CONTROL });
         assert_eq!(line.value(), "N");
     }
 }

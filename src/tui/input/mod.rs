@@ -30,8 +30,6 @@ pub(crate) mod restore_terminal;
 #[cfg(all(feature = "terminal", unix))]
 mod unix;
 
-#[doc(hidden)]
-pub use crate::compat::types::tui_input::*;
 pub use event::{Code, Event, Key, Modifiers, Mouse};
 pub use line_editor::type_into;
 #[cfg(all(feature = "terminal", not(unix)))]

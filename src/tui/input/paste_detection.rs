@@ -119,7 +119,7 @@ impl Splitter {
 /// pasted text cannot produce this event.
 fn character(event: &Event) -> Option<char> {
     let Event::Key(key) = event else { return None };
-    match (key.code, key.held.without_shift()) {
+    match (key.code, key.modifiers.without_shift()) {
         // A line feed arrives as Ctrl-j, or as Ctrl-Enter on Windows.
         (Code::Enter, _) | (Code::Char('j'), Modifiers::CONTROL) => Some('\n'),
         (Code::Tab, Modifiers::NONE) => Some('\t'),

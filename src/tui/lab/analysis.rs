@@ -22,8 +22,8 @@ const CACHED_CHAINS_MAX: usize = 64;
 
 impl Lab {
     /// Returns whether the search for a fix is still running.
-    pub fn seeks_help(&self) -> bool {
-        self.remedy_search().is_some_and(|search| !search.is_done())
+    pub fn is_searching_for_fix(&self) -> bool {
+        self.remedy_search.as_ref().is_some_and(|search| !search.is_done())
     }
 
     /// Starts searching for a change that would have prevented `finding`, an error or failure whose
@@ -34,8 +34,8 @@ impl Lab {
         if self.has_reached_goal() {
             return;
         }
-        let chain = self.chains.iter().find(|chain| chain.finding.same(finding));
-        self.helps = chain.and_then(|chain| RemedySearch::begin(&self.session, chain));
+        let chain = self.explanations.iter().find(|chain| chain.finding.same(finding));
+        self.remedy_search = chain.and_then(|chain| RemedySearch::begin(&self.session, chain));
     }
 
     /// Returns whether the run has no failure, or the latest explanation of it blames no fault.
@@ -45,7 +45,7 @@ impl Lab {
         if finding.grade == Severity::Deviation {
             return true;
         }
-        let Some(latest) = self.chains.first() else { return false };
+        let Some(latest) = self.explanations.first() else { return false };
         latest.finding.property == finding.property && latest.faults.is_empty()
     }
 
@@ -64,7 +64,7 @@ impl Lab {
 
     /// Works on the cause analysis, or else on the search for a fix that follows it.
     pub(super) fn advance_analysis(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        let Some(mut analysis) = self.inquiry.take() else {
+        let Some(mut analysis) = self.analysis.take() else {
             self.advance_remedy_search(out_of_time);
             return;
         };
@@ -88,17 +88,17 @@ impl Lab {
         if is_complete {
             self.finish_analysis(&analysis, &finding);
         } else {
-            self.inquiry = Some(analysis);
+            self.analysis = Some(analysis);
         }
     }
 
     pub(super) fn advance_remedy_search(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        let Some(search) = &mut self.helps else { return };
+        let Some(search) = &mut self.remedy_search else { return };
         if search.is_done() {
             return;
         }
         loop {
-            let is_done = search.work(&self.session, &self.chains, ANALYSIS_SLICE);
+            let is_done = search.work(&self.session, &self.explanations, ANALYSIS_SLICE);
             if is_done || out_of_time() {
                 break;
             }
@@ -112,14 +112,14 @@ impl Lab {
             cached.finding.same(&chain.finding)
                 || chain.failures.iter().any(|failure| failure.same(&cached.finding))
         };
-        self.chains.retain(|cached| !is_superseded(cached));
-        self.chains.insert(0, chain);
-        self.chains.truncate(CACHED_CHAINS_MAX);
+        self.explanations.retain(|cached| !is_superseded(cached));
+        self.explanations.insert(0, chain);
+        self.explanations.truncate(CACHED_CHAINS_MAX);
     }
 
     /// Writes the short explanation of the newest chain anew, and drops those of uncached chains.
     fn update_briefs(&mut self, analysis: &CauseAnalysis, finding: &Finding) {
-        let older_chains = &self.chains[1..];
+        let older_chains = &self.explanations[1..];
         self.why
             .briefs
             .retain(|brief| older_chains.iter().any(|chain| chain.finding == brief.finding));
@@ -134,17 +134,18 @@ impl Lab {
         // about one of those, it has another cause, so start a new analysis.
         if let Some(unexplained) = analysis.rest()
             && let Some(question) = self.why.questions.open_question()
-            && unexplained.holds(&question.asked)
+            && unexplained.contains(&question.finding)
         {
-            self.chains[0].failures.retain(|failure| !unexplained.holds(failure));
-            self.inquiry = Some(CauseAnalysis::of_rest(&self.session, &unexplained));
+            self.explanations[0].failures.retain(|failure| !unexplained.contains(failure));
+            self.analysis = Some(CauseAnalysis::of_rest(&self.session, &unexplained));
             return;
         }
 
         // Discard an explanation that found no fault, unless an oracle (correctness checker)
         // reported its error. Any other error without a fault is routine, and the protocol
         // masked it.
-        self.chains.retain(|chain| !chain.faults.is_empty() || chain.finding.is_from_oracle());
+        self.explanations
+            .retain(|chain| !chain.faults.is_empty() || chain.finding.is_from_oracle());
         self.search_for_fix(finding);
     }
 
@@ -161,19 +162,19 @@ impl Lab {
         }
         self.why.moment = Some((self.session.clock(), self.session.digest()));
         self.why.briefs.clear();
-        self.chains.clear();
+        self.explanations.clear();
         self.cancel_analysis();
     }
 
     /// Drops the cause analysis and the search for a fix.
     pub(in crate::tui) fn cancel_analysis(&mut self) {
-        self.inquiry = None;
-        self.helps = None;
+        self.analysis = None;
+        self.remedy_search = None;
     }
 
     /// Returns the short explanation of the chain that the user asked about last.
     pub(crate) fn explanation(&self) -> Option<&Explained> {
-        let chain = self.chains.first()?;
+        let chain = self.explanations.first()?;
         self.why.briefs.iter().rfind(|brief| brief.finding == chain.finding)
     }
 }

@@ -112,11 +112,11 @@ fn condition_to_report(never_met: &[Predicate], unmet_now: &[Predicate]) -> Opti
 
 impl Lab {
     pub(crate) fn attempt(&self) -> Option<&Attempt> {
-        self.exercise()?.attempt()
+        self.exercise.as_deref()?.attempt()
     }
 
     fn attempt_mut(&mut self) -> Option<&mut Attempt> {
-        self.exercise_mut().filter(|exercise| exercise.controls_run())?.attempt.as_mut()
+        self.exercise.as_deref_mut().filter(|exercise| exercise.controls_run())?.attempt.as_mut()
     }
 
     pub(crate) fn has_reached_goal(&self) -> bool {
@@ -147,7 +147,7 @@ impl Lab {
     /// Begins an attempt if the lesson has come to a task of the course, and drops the attempt
     /// of any other step.
     pub(super) fn sync_attempt(&mut self) {
-        let Some(exercise) = self.exercise_mut() else { return };
+        let Some(exercise) = self.exercise.as_deref_mut() else { return };
         let step = exercise.tutor().step_index();
         exercise.attempt.take_if(|attempt| attempt.step != step);
         if exercise.attempt.is_some() || exercise.course_task().is_none() {
@@ -175,7 +175,7 @@ impl Lab {
 
     /// Plays what the learner's latest command leads to.
     pub(super) fn play_command(&mut self) {
-        let Some(exercise) = self.guide.as_deref_mut() else { return };
+        let Some(exercise) = self.exercise.as_deref_mut() else { return };
         if !exercise.controls_run() {
             return;
         }
@@ -289,7 +289,7 @@ impl Lab {
         }
         let is_overdue = attempt.is_cut_short()
             || self.narration_of_attempt().is_some_and(Narration::has_verdict);
-        is_overdue && !self.pace.is_fixed()
+        is_overdue && !self.speed.is_fixed()
     }
 
     /// Returns how far a tick must go for the attempt to reach its end within `HURRY_US`.
@@ -302,7 +302,7 @@ impl Lab {
 
         if remaining > Span::ZERO {
             self.leave_shots();
-            self.pace.catch_up(remaining, real_us_left);
+            self.speed.catch_up(remaining, real_us_left);
         }
         // Spread the remaining simulated time evenly over the real time that is left.
         let share_of_tick = Span((remaining.0 * real_us).div_ceil(real_us_left));
@@ -394,7 +394,7 @@ impl Lab {
     /// Judges the attempt, and pauses the run on its result.
     fn conclude_attempt(&mut self) {
         let effect = self.effect_of_attempt();
-        let Some(exercise) = self.guide.as_deref_mut() else { return };
+        let Some(exercise) = self.exercise.as_deref_mut() else { return };
         exercise.tutor.judge(&self.session);
 
         let tutor = exercise.tutor();

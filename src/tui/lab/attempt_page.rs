@@ -13,7 +13,7 @@ use super::lesson_controller::LessonController;
 use crate::faults;
 use crate::lab::Session;
 use crate::lab::assessment::Assessment;
-use crate::lessons::conditions::predicate::{LifeName, StageName};
+use crate::lessons::conditions::predicate::{ProcessStateName, StageName};
 use crate::lessons::format::Task;
 use crate::lessons::page_content::{Block, Offer, Reply};
 use crate::lessons::{Input, Predicate};
@@ -52,10 +52,10 @@ fn describe_unmet(condition: &Predicate) -> String {
         Predicate::Any(options) if !options.is_empty() => return describe_unmet(&options[0]),
         // The goal forbids something, so say that it has happened.
         Predicate::Not(broken) => match &**broken {
-            Predicate::Life { who, is: LifeName::Down } | Predicate::Returned(who) => {
+            Predicate::NodeState { who, is: ProcessStateName::Down } | Predicate::Returned(who) => {
                 format!("{who} has crashed")
             }
-            Predicate::Judged { healthy: false, .. } => {
+            Predicate::HealthReported { healthy: false, .. } => {
                 "the monitor has raised an alarm".to_owned()
             }
             Predicate::Fault { is, .. } => format!("the task rules out {is}"),
@@ -65,8 +65,12 @@ fn describe_unmet(condition: &Predicate) -> String {
         Predicate::Leads(_) => "no other node has become the leader".to_owned(),
         Predicate::Stage { is: StageName::Healed, .. } => "this fault does not end".to_owned(),
         Predicate::Fault { .. } => "this is another fault than the task asks for".to_owned(),
-        Predicate::Life { who, is: LifeName::Down } => format!("{who} is still running"),
-        Predicate::Judged { node, healthy: false } => format!("{node} still counts as healthy"),
+        Predicate::NodeState { who, is: ProcessStateName::Down } => {
+            format!("{who} is still running")
+        }
+        Predicate::HealthReported { node, healthy: false } => {
+            format!("{node} still counts as healthy")
+        }
         other => format!("it has not happened that {other}"),
     };
     format!("Not the goal: {clause}.")
@@ -80,14 +84,14 @@ fn reply_to_miss(task: &Task, attempt: &Attempt) -> Block {
     Block::Reply { to: Reply::Wrong, misconception: None, text: text.trim().to_owned() }
 }
 
-fn offer(input: Input, key: &str, does: &'static str) -> Offer {
-    Offer { input, key: key.to_owned(), does }
+fn offer(input: Input, key: &str, label: &'static str) -> Offer {
+    Offer { input, key: key.to_owned(), label }
 }
 
 impl Lab {
     /// Says how far the latest fault has got on the way to a failure.
     pub(super) fn effect_of_attempt(&self) -> String {
-        let run = Assessment::with_scene(&self.session, &self.scene);
+        let run = Assessment::with_scene(&self.session, &self.snapshot);
         let Some(latest) = run.faults.last() else { return String::new() };
         // The first task comes before terms such as error and failure are taught.
         if self.controlling_exercise().is_some_and(LessonController::is_first_task) {
@@ -163,8 +167,11 @@ impl LessonController {
     }
 
     fn reply_to_success(&self, task_index: usize) -> Block {
-        let to =
-            if self.tutor().has_shown_solution(task_index) { Reply::Told } else { Reply::Right };
+        let to = if self.tutor().has_shown_solution(task_index) {
+            Reply::Revealed
+        } else {
+            Reply::Right
+        };
         let text = self.task_explanation().or_else(|| self.next_premise()).unwrap_or_default();
         Block::Reply { to, misconception: None, text: text.to_owned() }
     }

@@ -5,8 +5,6 @@
 //! violations, and speeds up while a leaderless cluster sends no messages.
 
 use super::Lab;
-#[doc(hidden)]
-pub use crate::compat::types::tui_lab_auto_speed::*;
 use crate::lab::{Kind, Milestone, MilestoneEvent};
 use crate::oracles::Severity;
 use crate::sim::{Instant, Role, Span, WorldSnapshot};
@@ -47,13 +45,13 @@ pub fn read(lab: &Lab) -> RecommendedSpeed {
     if let Some(reason) = recent_slow_reason(lab) {
         return RecommendedSpeed::Slow(reason);
     }
-    if is_electing(&lab.scene) {
+    if is_electing(&lab.snapshot) {
         return RecommendedSpeed::Slow("an election");
     }
 
     // A protocol whose nodes are all equals never has a leader, so it is not waiting for one.
-    let lacks_leader = lab.leader().is_none() && !event_glyphs::are_equals(&lab.scene.nodes);
-    if lacks_leader && are_nodes_silent(&lab.scene) {
+    let lacks_leader = lab.leader().is_none() && !event_glyphs::are_equals(&lab.snapshot.nodes);
+    if lacks_leader && are_nodes_silent(&lab.snapshot) {
         RecommendedSpeed::Hurry
     } else {
         RecommendedSpeed::Steady
@@ -62,7 +60,7 @@ pub fn read(lab: &Lab) -> RecommendedSpeed {
 
 /// Returns the reason of the oldest recent milestone that slows playback down.
 fn recent_slow_reason(lab: &Lab) -> Option<&'static str> {
-    let now = lab.scene.now;
+    let now = lab.snapshot.now;
     lab.past_milestones()
         .take(MILESTONES_MAX)
         .take_while(|milestone| now.since(milestone.at) <= SLOW_PERIOD)
@@ -71,7 +69,7 @@ fn recent_slow_reason(lab: &Lab) -> Option<&'static str> {
 }
 
 fn slow_reason(milestone: &Milestone, now: Instant) -> Option<&'static str> {
-    match milestone.what {
+    match milestone.event {
         MilestoneEvent::Injected(_) if now.since(milestone.at) <= FAULT_PERIOD => Some("a fault"),
         MilestoneEvent::Found(_, Severity::Breach, _) => Some("a violation"),
         _ if milestone.kind() == Kind::Election => Some("an election"),
@@ -100,8 +98,8 @@ fn are_nodes_silent(scene: &WorldSnapshot) -> bool {
 /// Returns whether the cluster is starting up: it has clients, has served no request yet and has no
 /// faults.
 pub(super) fn is_starting_up(lab: &Lab) -> bool {
-    let has_served = || lab.session.panel().truth().history().recent().next().is_some();
-    let is_early = lab.scene.now < STARTUP_END && lab.scene.clients > 0;
+    let has_served = || lab.session.oracles().truth().history().recent().next().is_some();
+    let is_early = lab.snapshot.now < STARTUP_END && lab.snapshot.clients > 0;
     is_early && lab.faults.is_empty() && !lab.is_in_exercise() && !has_served()
 }
 

@@ -34,9 +34,9 @@ pub fn of_picture(keymap: &Keymap) -> Controls<'_> {
         .collect();
     Controls {
         keymap,
-        aim: Target::Leader,
+        target: Target::Leader,
         picture: Picture::Cluster,
-        said: None,
+        message: None,
         keys,
         time: String::new(),
         card: None,

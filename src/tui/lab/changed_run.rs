@@ -84,7 +84,7 @@ impl Lab {
         self.compared.this_run_names = description.unchanged_run_names;
         self.compared.other_names = vec![long_name, short_name];
         self.compared.dial = Dial::of(text);
-        self.details = false;
+        self.shows_detail_panes = false;
         Some(())
     }
 
@@ -141,7 +141,7 @@ impl Lab {
     /// Starts the run again with the best fix. The new run has all of this one's faults, including
     /// any injected after the search for the fix.
     pub(crate) fn with_best_fix(&self) -> Option<(Lab, &Change)> {
-        let fix = self.remedy_search()?.best.as_ref()?;
+        let fix = self.remedy_search.as_ref()?.best.as_ref()?;
         let original = &self.session;
         let mut session =
             fix.start(&for_rerun(original), original.custom_protocol(), original.seed())?;
@@ -173,7 +173,7 @@ impl Lab {
 
     /// Returns the earliest of the faults that the latest explanation blames.
     fn first_cause(&self) -> Option<&Fault> {
-        let blamed = &self.chains.first()?.faults;
+        let blamed = &self.explanations.first()?.faults;
         let faults = self.faults.iter().map(|(fault, _)| fault);
         faults
             .filter(|fault| blamed.iter().any(|cause| cause.fault == fault.id))
@@ -183,8 +183,8 @@ impl Lab {
     /// Returns whether the causes of the open explanation, or its fixes, are still being tested.
     pub(crate) fn awaits_fix(&self) -> bool {
         self.why.is_waiting
-            || self.is_analysing()
-            || self.remedy_search().is_some_and(|search| !search.has_tested_all_fixes())
+            || self.analysis.is_some()
+            || self.remedy_search.as_ref().is_some_and(|search| !search.has_tested_all_fixes())
     }
 
     /// Returns why the user cannot act on the other run yet.
@@ -206,7 +206,7 @@ impl Lab {
 
     /// Returns the other run of the comparison as a run of its own, and its description.
     pub(crate) fn continuation(&self) -> Option<(Lab, String)> {
-        let comparison = self.comparison()?;
+        let comparison = self.comparison.as_deref()?;
         let change = self.compared.change.as_ref()?;
         let mut session = comparison.session().clone();
         session.advance_to(self.session.clock(), u64::MAX);

@@ -49,15 +49,15 @@ impl Lab {
     /// Cycles through the points of view of a node, a client and a monitor, then returns to the
     /// true state of the system.
     pub(crate) fn cycle_viewpoint(&mut self) {
-        self.watcher = match self.viewpoint() {
+        self.viewpoint = match self.viewpoint {
             None => Some(Viewpoint::Node),
-            Some(Viewpoint::Node) if self.scene.clients > 0 => Some(Viewpoint::Client),
-            Some(Viewpoint::Node | Viewpoint::Client) if self.scene.monitors > 0 => {
+            Some(Viewpoint::Node) if self.snapshot.clients > 0 => Some(Viewpoint::Client),
+            Some(Viewpoint::Node | Viewpoint::Client) if self.snapshot.monitors > 0 => {
                 Some(Viewpoint::Monitor)
             }
             _ => None,
         };
-        self.details = false;
+        self.shows_detail_panes = false;
     }
 
     /// Returns whether the view of service levels (success rate, latency and SLO) can be opened. It
@@ -66,22 +66,22 @@ impl Lab {
         let in_lesson = self.controlling_exercise().is_some();
         self.incident.shown().is_none()
             && !self.is_comparing()
-            && self.viewpoint().is_none()
+            && self.viewpoint.is_none()
             && !in_lesson
     }
 
     /// Returns whether the cluster diagram of this run alone is shown, in its true state.
     pub(crate) fn shows_only_overview(&self) -> bool {
-        let is_alone = !self.is_comparing() && self.viewpoint().is_none();
-        is_alone && !self.details && self.picture == overview::Picture::Cluster
+        let is_alone = !self.is_comparing() && self.viewpoint.is_none();
+        is_alone && !self.shows_detail_panes && self.picture == overview::Picture::Cluster
     }
 
     pub(crate) fn show_overview(&mut self) {
-        self.other = None;
-        self.watcher = None;
+        self.comparison = None;
+        self.viewpoint = None;
         self.picture = overview::Picture::Cluster;
 
-        self.details = false;
+        self.shows_detail_panes = false;
         self.zoomed = false;
         self.is_inspecting = false;
         self.focus = Pane::Grid;
@@ -117,9 +117,14 @@ impl Lab {
 
     pub(super) fn with_summary<T>(&self, read: impl FnOnce(RunSummary<'_>) -> T) -> T {
         let session = &self.session;
-        let standing = &session.active_findings();
-        let run =
-            RunView { session, scene: &self.scene, standing, faults: &self.faults, chains: &[] };
+        let active_findings = &session.active_findings();
+        let run = RunView {
+            session,
+            snapshot: &self.snapshot,
+            active_findings,
+            faults: &self.faults,
+            chains: &[],
+        };
         read(self.summary(&run))
     }
 
@@ -133,7 +138,7 @@ impl Lab {
 
     /// Returns the node, client or monitor whose point of view is shown.
     fn current_observer(&self) -> Option<Address> {
-        Some(match self.viewpoint()? {
+        Some(match self.viewpoint? {
             Viewpoint::Node => self.target_node().unwrap_or(Address::Node(1)),
             Viewpoint::Client => Address::Client(1),
             Viewpoint::Monitor => Address::Monitor(1),
@@ -145,7 +150,7 @@ impl Lab {
 struct RunSnapshot<'a> {
     name: &'a str,
     session: &'a Session,
-    scene: WorldSnapshot,
+    snapshot: WorldSnapshot,
     faults: Vec<(Fault, FaultStatus)>,
     active_findings: Vec<&'a Finding>,
 }
@@ -155,18 +160,15 @@ impl<'a> RunSnapshot<'a> {
         RunSnapshot {
             name,
             session,
-            scene: session.scene(),
+            snapshot: session.snapshot(),
             faults: session.faults(),
             active_findings: session.active_findings(),
         }
     }
 
     fn lane(&self) -> Lane<'_> {
-        let RunSnapshot { name, session, scene, faults, active_findings } = self;
-        Lane {
-            name,
-            moment: RunView { session, scene, standing: active_findings, faults, chains: &[] },
-        }
+        let RunSnapshot { name, session, snapshot, faults, active_findings } = self;
+        Lane { name, view: RunView { session, snapshot, active_findings, faults, chains: &[] } }
     }
 }
 
@@ -181,12 +183,12 @@ pub(crate) fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) -> Vec<KeySpot> {
-    if let Some(comparison) = lab.comparison() {
+    if let Some(comparison) = lab.comparison.as_deref() {
         let caption = &comparison_caption(lab, &run, comparison);
         let name = fitting_name(&lab.compared.this_run_names, area).unwrap_or("this run");
         let other_name = fitting_name(&lab.compared.other_names, area).unwrap_or(&comparison.name);
         let other_run = RunSnapshot::new(other_name, comparison.session());
-        let lanes = &[Lane { name, moment: run }, other_run.lane()];
+        let lanes = &[Lane { name, view: run }, other_run.lane()];
         let runs = Runs { lanes, summaries: &compared_summaries(lab, lanes), caption };
         return draw_comparison(lab, &runs, options, controls, area, buf, hits);
     }
@@ -213,7 +215,7 @@ fn judged_contrast(lab: &Lab) -> Option<&Contrast> {
 fn comparison_caption(lab: &Lab, run: &RunView<'_>, comparison: &ComparisonView) -> String {
     lab.script_warning()
         .or_else(|| judged_contrast(lab).and_then(Contrast::caption))
-        .unwrap_or_else(|| side_by_side::shared(run, &comparison.twin))
+        .unwrap_or_else(|| side_by_side::shared(run, &comparison.run))
 }
 
 /// Returns the first of a run's names that fits above its half of `area`.
@@ -223,7 +225,7 @@ fn fitting_name(names: &[String], area: Rect) -> Option<&str> {
 }
 
 fn compared_summaries<'a>(lab: &Lab, lanes: &'a [Lane<'a>; 2]) -> [RunSummary<'a>; 2] {
-    let mut summaries = lanes.each_ref().map(|lane| RunSummary::read(&lane.moment));
+    let mut summaries = lanes.each_ref().map(|lane| RunSummary::read(&lane.view));
     lab.narrow_to_subject(&mut summaries);
     for summary in &mut summaries {
         summary.shows_due_verdict = lab.gives_verdict();
@@ -263,7 +265,7 @@ fn draw_talk_runs(
 ) {
     let other_runs: Vec<RunSnapshot<'_>> =
         talk_runs.others.iter().map(|(name, session)| RunSnapshot::new(name, session)).collect();
-    let main_lane = Lane { name: &talk_runs.main_label, moment: run };
+    let main_lane = Lane { name: &talk_runs.main_label, view: run };
     let lanes: Vec<Lane<'_>> =
         std::iter::once(main_lane).chain(other_runs.iter().map(RunSnapshot::lane)).collect();
     side_by_side::draw_with_caption(&lanes, options, controls, area, buf, hits);
@@ -282,7 +284,7 @@ fn summary_with_hints<'a>(lab: &'a Lab, run: &'a RunView<'a>) -> RunSummary<'a> 
 /// Returns whether the talk slide that `card` describes includes a diagram of the run, as opposed
 /// to only text.
 fn shows_run(card: &Card) -> bool {
-    matches!(card.page, None | Some(talk_slides::Page::Asks))
+    matches!(card.page, None | Some(talk_slides::Page::Question))
 }
 
 /// Builds the diagram for a lesson's current step and passes it to `use_figure`.
@@ -293,12 +295,12 @@ pub(crate) fn with_figure<T>(
     use_figure: impl FnOnce(&Figure<'_>) -> T,
 ) -> T {
     let tutor = lesson.tutor();
-    let scene = run.scene;
+    let scene = run.snapshot;
     // An exam shows what a fault did, but not its name.
     let run = if tutor.withholds_feedback() { RunView { faults: &[], ..run } } else { run };
 
     let FigureRuns { names, others, observers } = figure_runs(lab, lesson, scene);
-    let runs = std::iter::once(run).chain(others.iter().map(|other| other.lane().moment));
+    let runs = std::iter::once(run).chain(others.iter().map(|other| other.lane().view));
     let panels = names.iter().zip(runs).map(|(name, run)| Panel {
         name,
         readings: tutor.metric_readings(run.session),
@@ -314,7 +316,7 @@ pub(crate) fn with_figure<T>(
         period: chart_period(lab, lesson, scene.now),
         target: if lesson.locked().is_some() { None } else { lab.target_node() },
         observers,
-        hides_chain: tutor.asks() && !tutor.asks_prediction(),
+        hides_chain: tutor.has_open_question() && !tutor.asks_prediction(),
     })
 }
 
@@ -336,7 +338,7 @@ fn figure_runs<'a>(
     let observer = lab.current_observer();
     let mut observers = observer.map(|who| vec![who]);
 
-    if let Some(comparison) = lab.comparison() {
+    if let Some(comparison) = lab.comparison.as_deref() {
         let names = vec!["this run".to_owned(), comparison.name.clone()];
         let others = vec![RunSnapshot::new("", comparison.session())];
         return FigureRuns { names, others, observers };

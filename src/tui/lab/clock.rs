@@ -49,7 +49,7 @@ impl Lab {
         if self.incident.shown().is_some() {
             return if is_guided { ClockOwner::GuidedIncident } else { ClockOwner::IncidentStory };
         }
-        if is_guided || self.pace.is_timed() {
+        if is_guided || self.speed.is_timed() {
             return ClockOwner::Guide;
         }
 
@@ -60,7 +60,7 @@ impl Lab {
             ClockOwner::Attempt
         } else if is_starting || !self.follows_topic() {
             ClockOwner::Speed
-        } else if self.is_narrating() && !self.pace.is_fixed_above_real_time() {
+        } else if self.is_narrating() && !self.speed.is_fixed_above_real_time() {
             ClockOwner::Narrator
         } else {
             ClockOwner::Follower
@@ -91,7 +91,7 @@ impl Lab {
             ClockOwner::IncidentStory => return,
             ClockOwner::GuidedIncident => self.pace_by_incident(),
             ClockOwner::Guide => {
-                self.pace.follow(auto_speed::read(self));
+                self.speed.follow(auto_speed::read(self));
                 Stride::default()
             }
             ClockOwner::Attempt => self.pace_by_attempt(real_us),
@@ -107,16 +107,16 @@ impl Lab {
 
     /// Brings the comparison run, if any, towards this run's clock.
     fn catch_up_comparison(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        let Some(comparison) = self.other.as_deref_mut() else { return };
+        let Some(comparison) = self.comparison.as_deref_mut() else { return };
         comparison.follow(&self.session, out_of_time);
         let other_clock = comparison.session().clock();
-        self.compared.is_catching_up = other_clock + CATCH_UP_LAG < self.scene.now;
+        self.compared.is_catching_up = other_clock + CATCH_UP_LAG < self.snapshot.now;
         self.judge_comparison();
     }
 
     fn pace_by_incident(&mut self) -> Stride {
         let Some(player) = self.incident.shown() else { return Stride::default() };
-        self.pace.follow_incident(player.event_proximity(&self.session));
+        self.speed.follow_incident(player.event_proximity(&self.session));
         let end = player.incident.end().max(self.session.clock());
         Stride { target: None, limit: Some(end) }
     }
@@ -142,7 +142,7 @@ impl Lab {
         let end = self.session.clock();
         let is_behind = !has_arrived;
         self.pacing.playback.record((start, end), real_us);
-        self.pace.made(end.since(start), real_us, is_behind);
+        self.speed.made(end.since(start), real_us, is_behind);
         self.stop_at_end();
         self.refresh_played(real_us);
     }
@@ -152,13 +152,13 @@ impl Lab {
         let now = self.session.clock();
         let mut target = match stride.target {
             Some(target) => target,
-            None => now + self.pace.due(real_us),
+            None => now + self.speed.due(real_us),
         };
         if let Some(limit) = stride.limit {
             target = target.min(limit);
         }
-        if !self.pace.is_fixed()
-            && let Some(exercise) = self.exercise_mut()
+        if !self.speed.is_fixed()
+            && let Some(exercise) = self.exercise.as_deref_mut()
         {
             target = exercise.hurry(now, target, real_us);
         }
@@ -171,7 +171,7 @@ impl Lab {
         let next_sentence =
             self.session.next_input().filter(|next| ScriptLine::from_input(&next.input).is_some());
         let pauses = [
-            self.talk_bounds().and_then(|bounds| bounds.until),
+            self.talk_bounds.and_then(|bounds| bounds.until),
             self.limits.horizon,
             self.attempt_end().map(|end| end.max(now)),
             next_sentence.map(|sentence| sentence.at.max(now)),
@@ -181,7 +181,7 @@ impl Lab {
 
     /// Simulates at most `steps_max` steps towards `target`. Returns whether it got there.
     pub(super) fn advance_slice(&mut self, target: Instant, steps_max: u64) -> bool {
-        match &mut self.guide {
+        match &mut self.exercise {
             Some(exercise) => exercise.advance(&mut self.session, target, steps_max),
             None => self.session.advance_to(target, steps_max),
         }

@@ -97,18 +97,18 @@ fn has_finished_walkthrough(subject: &Subject, now: Instant) -> bool {
 
 impl Lab {
     pub(crate) fn has_suggested_comparison(&self) -> bool {
-        self.suggested_comparison(&Assessment::with_scene(&self.session, &self.scene)).is_some()
+        self.suggested_comparison(&Assessment::with_scene(&self.session, &self.snapshot)).is_some()
     }
 
     /// Returns the suggested comparison, if it adds a defence and does not take one away.
     pub(crate) fn suggested_defence(&self) -> Option<RunVariant> {
-        let run = Assessment::with_scene(&self.session, &self.scene);
+        let run = Assessment::with_scene(&self.session, &self.snapshot);
         self.suggested_comparison(&run).filter(|suggested| !suggested.removes).map(variant_of)
     }
 
     /// Opens a comparison. Returns `None` if its change no longer applies.
     pub(crate) fn open_comparison(&mut self, variant: &RunVariant) -> Option<()> {
-        let run = Assessment::with_scene(&self.session, &self.scene);
+        let run = Assessment::with_scene(&self.session, &self.snapshot);
         let offered = self.suggested_comparison(&run);
         let suggestion = offered.filter(|offered| variant_of(offered) == *variant);
         let other_run = match suggestion {
@@ -129,7 +129,7 @@ impl Lab {
             self.running = false;
             self.jump = (at > self.session.clock()).then_some(at);
         }
-        self.other = Some(Box::new(ComparisonView::of(other_run, variant)));
+        self.comparison = Some(Box::new(ComparisonView::of(other_run, variant)));
         Some(())
     }
 
@@ -187,7 +187,7 @@ impl Lab {
             removed_fault.is_none_or(|removed| faults.iter().any(|(fault, _)| *fault == removed));
 
         if still_applies && let Some(other_run) = variant.begin(&self.session) {
-            self.other = Some(Box::new(ComparisonView::of(other_run, &variant)));
+            self.comparison = Some(Box::new(ComparisonView::of(other_run, &variant)));
             self.compared.suggestion = None;
             self.compared.judged_at = None;
             self.compared.contrast = None;
@@ -226,7 +226,7 @@ impl Lab {
         if !self.is_comparing() {
             return false;
         }
-        self.other = None;
+        self.comparison = None;
         let compared = std::mem::take(&mut self.compared);
 
         let had_paused_run = compared.judged_at.is_some();
@@ -235,14 +235,14 @@ impl Lab {
         }
         if compared.suggestion.is_some() {
             // Forget the last target, so that the next fault class is tried on the leader again.
-            self.mark = None;
+            self.last_target = None;
         }
         true
     }
 
     /// Returns the comparison while both runs are paused where they are judged.
     pub(in crate::tui) fn judged_comparison(&self) -> Option<&Compared> {
-        let has_caught_up = self.comparison()?.has_caught_up_with(&self.session);
+        let has_caught_up = self.comparison.as_deref()?.has_caught_up_with(&self.session);
         let is_due = self.compared.judged_at == Some(self.run_point(self.session.clock()));
         (has_caught_up && is_due && !self.running).then_some(&self.compared)
     }

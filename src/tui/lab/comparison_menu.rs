@@ -76,7 +76,7 @@ fn faults_in_question<'a>(run: &'a Assessment<'_>) -> Vec<&'a AssessedFault> {
 impl Lab {
     /// Lists what the run can be compared with. A suggested comparison comes first.
     pub(crate) fn comparisons(&self) -> Vec<(Group, RunVariant)> {
-        let present = Assessment::with_scene(&self.session, &self.scene);
+        let present = Assessment::with_scene(&self.session, &self.snapshot);
         let suggestion = self.suggested_comparison(&present);
 
         // After a rewind to where no fault is active, the comparison is about those to come.
@@ -105,7 +105,7 @@ impl Lab {
 
         let scenario = for_rerun(&end);
         let is_defence = |change: &Change| relevance::is_defence(change, &faults, &run, &scenario);
-        for variant in RunVariant::all(&self.session, self.what_ifs()) {
+        for variant in RunVariant::all(&self.session, &self.what_ifs) {
             let is_suggested = suggestion
                 .is_some_and(|suggestion| variant == RunVariant::With(suggestion.change()));
             if !is_suggested {
@@ -140,7 +140,7 @@ impl Lab {
         is_defence: impl Fn(&Change) -> bool,
     ) -> (Group, RunVariant) {
         let RunVariant::With(change) = &variant else { return (Group::of(&variant), variant) };
-        if matches!(change, Change::Setting(text) if self.what_ifs().contains(text)) {
+        if matches!(change, Change::Setting(text) if self.what_ifs.contains(text)) {
             return (Group::WhatIf, variant);
         }
 

@@ -26,10 +26,10 @@ impl Lab {
     }
 
     fn contrast(&self) -> Option<Contrast> {
-        let comparison = self.comparison()?;
+        let comparison = self.comparison.as_deref()?;
         let other_session = comparison.session();
         let runs =
-            [Assessment::with_scene(&self.session, &self.scene), Assessment::of(other_session)];
+            [Assessment::with_scene(&self.session, &self.snapshot), Assessment::of(other_session)];
         let [this_run, other_run] = &runs;
         let fault = &this_run.faults.last()?.fault;
 
@@ -65,7 +65,7 @@ impl Lab {
         {
             return Some(FaultDifference::Later(fault.id));
         }
-        let (retargeted_fault, _) = comparison.twin.retargeted(&self.session)?;
+        let (retargeted_fault, _) = comparison.run.retargeted(&self.session)?;
         Some(FaultDifference::OtherNodes(retargeted_fault))
     }
 

@@ -1,8 +1,6 @@
 //! The comparison run: a copy of the open run with one change, kept at the same virtual time.
 
 use crate::causes::RunVariant;
-#[doc(hidden)]
-pub use crate::compat::types::tui_lab_comparison_run::*;
 use crate::lab::{ComparisonRun, Fault, FaultStatus, RunCommand, Session};
 use crate::sim::WorldSnapshot;
 
@@ -13,12 +11,12 @@ const STEPS_PER_SLICE: u64 = 256;
 #[derive(Debug)]
 pub struct ComparisonView {
     /// The comparison run's session, and how much of its history is identical to the main run's.
-    pub twin: ComparisonRun,
+    pub run: ComparisonRun,
     /// A description of how the comparison run differs from the main run: `without F1 (n1
     /// stopped)`.
     pub name: String,
     /// A snapshot of the comparison run's nodes, links and messages.
-    pub scene: WorldSnapshot,
+    pub snapshot: WorldSnapshot,
     /// The comparison run's faults so far, each with its status.
     pub faults: Vec<(Fault, FaultStatus)>,
 }
@@ -29,19 +27,19 @@ impl ComparisonView {
         Some(ComparisonView::of(variant.begin(run)?, variant))
     }
 
-    pub(super) fn of(twin: ComparisonRun, variant: &RunVariant) -> ComparisonView {
-        let scene = twin.session.scene();
-        let faults = twin.session.faults();
-        ComparisonView { twin, name: variant.to_string(), scene, faults }
+    pub(super) fn of(run: ComparisonRun, variant: &RunVariant) -> ComparisonView {
+        let snapshot = run.session.snapshot();
+        let faults = run.session.faults();
+        ComparisonView { run, name: variant.to_string(), snapshot, faults }
     }
 
     /// Returns the comparison run's session.
     pub(crate) const fn session(&self) -> &Session {
-        &self.twin.session
+        &self.run.session
     }
 
     /// Returns whether the comparison run has reached the same virtual time as the main run.
-    pub fn is_there(&self, run: &Session) -> bool {
+    pub fn has_caught_up_with(&self, run: &Session) -> bool {
         self.session().clock() == run.clock()
     }
 
@@ -49,12 +47,12 @@ impl ComparisonView {
     /// `out_of_time` returns `true`.
     pub fn follow(&mut self, run: &Session, out_of_time: &mut dyn FnMut() -> bool) {
         loop {
-            let has_caught_up = self.twin.follow(run, STEPS_PER_SLICE);
+            let has_caught_up = self.run.follow(run, STEPS_PER_SLICE);
             if has_caught_up || out_of_time() {
                 break;
             }
         }
-        self.scene = self.session().scene();
+        self.snapshot = self.session().snapshot();
         self.faults = self.session().faults();
     }
 
@@ -62,6 +60,11 @@ impl ComparisonView {
     /// `run`.
     pub fn apply(&mut self, run: &Session, command: RunCommand) {
         self.follow(run, &mut || false);
-        self.twin.session.apply(command);
+        self.run.session.apply(command);
+    }
+
+    /// Returns whether the two runs have differed in any event so far.
+    pub(crate) const fn has_diverged(&self) -> bool {
+        self.run.shared.divergence.is_some()
     }
 }

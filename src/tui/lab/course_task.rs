@@ -36,7 +36,7 @@ fn solution_faults(task: &Task) -> Vec<&FaultSpec> {
             Move::Inject(fault) | Move::For(_, fault) => faults.push(fault),
             Move::Press(key) => {
                 if let Some(binding) = task.keys.iter().find(|binding| binding.key == *key) {
-                    faults.push(&binding.does);
+                    faults.push(&binding.fault);
                 }
             }
             _ => {}
@@ -153,7 +153,7 @@ impl Lab {
         let (_, task) = self.controlling_exercise()?.course_task()?;
         let mut parts = vec![&task.goal];
         while let Some(part) = parts.pop() {
-            parts.extend(part.parts().iter().rev());
+            parts.extend(part.children().iter().rev());
             let Predicate::Found(property) = part else { continue };
             let mut raised = self.session.signals().filter_map(Signal::raised);
             if let Some(finding) = raised.find(|finding| finding.property == property) {

@@ -23,7 +23,7 @@ pub(crate) struct Explained {
     pub diagrams: Vec<Option<Diagram>>,
 }
 
-/// The state of the explanation screen, apart from the released `Lab::chains`.
+/// The state of the explanation screen, apart from the released `Lab::explanations`.
 #[derive(Debug, Default)]
 pub(crate) struct Explanations {
     pub cursor: WhyCursor,

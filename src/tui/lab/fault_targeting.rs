@@ -28,12 +28,12 @@ const SERVING_PERIOD: Span = Span::secs(1);
 impl Lab {
     /// Returns the target of the next fault.
     pub fn target(&self) -> Target {
-        if let Selection::Member(selected) | Selection::Link(selected, _) = self.selection()
+        if let Selection::Member(selected) | Selection::Link(selected, _) = self.selection
             && selected.is_node()
         {
             return Target::Node(selected);
         }
-        if let Some(node) = self.last_target()
+        if let Some(node) = self.last_target
             && !self.is_down(node)
         {
             return Target::Node(node);
@@ -60,7 +60,7 @@ impl Lab {
     /// Returns whether a variant needs a concrete node in place of "the leader". A fault on a link
     /// does. So does a split, if the leader's followers include a lock service.
     fn needs_address(&self, variant: &Variant) -> bool {
-        let is_on_link = variant.takes.contains(&TargetKind::Link);
+        let is_on_link = variant.target_kinds.contains(&TargetKind::Link);
         let splits_lock_service = variant.name == SPLIT.name
             && self.session.scenario().characteristics(false).lock_service.is_some();
         is_on_link || splits_lock_service
@@ -75,7 +75,7 @@ impl Lab {
     /// node that has clients to the node that was hit last, which may have lost them since.
     pub(super) fn gray_target(&self) -> Target {
         let is_service_graph = self.session.scenario().services().is_some();
-        let is_chosen = self.selection() != Selection::Nothing || self.is_target_prescribed();
+        let is_chosen = self.selection != Selection::Nothing || self.is_target_prescribed();
         if is_chosen || is_service_graph || self.is_in_manual_mode() {
             return self.target();
         }
@@ -84,7 +84,7 @@ impl Lab {
 
         let mut serving = self.requested_nodes(SERVING_PERIOD);
         serving.retain(|node| !self.is_down(*node));
-        match self.last_target() {
+        match self.last_target {
             Some(node) if serving.contains(&node) => Target::Node(node),
             _ => Target::Node(serving.first().copied().unwrap_or(fallback)),
         }
@@ -97,27 +97,27 @@ impl Lab {
         if !self.is_in_manual_mode() || self.leader().is_some() {
             return None;
         }
-        let mut nodes = self.scene.nodes.iter().map(|node| node.address);
+        let mut nodes = self.snapshot.nodes.iter().map(|node| node.address);
         let first_running = nodes.find(|node| !self.is_down(*node));
-        self.last_target().or(first_running)
+        self.last_target.or(first_running)
     }
 
     pub(crate) fn is_down(&self, node: Address) -> bool {
-        self.scene.nodes.get(node.index()).is_some_and(NodeSnapshot::is_crashed)
+        self.snapshot.nodes.get(node.index()).is_some_and(NodeSnapshot::is_crashed)
     }
 
     /// Iterates over the nodes that are not down, which includes paused ones.
     fn live_nodes(&self) -> impl Iterator<Item = &NodeSnapshot> {
-        self.scene.nodes.iter().filter(|node| !node.is_crashed())
+        self.snapshot.nodes.iter().filter(|node| !node.is_crashed())
     }
 
     /// Deselects a node that an injected fault has just crashed, so that the next fault has a
     /// running target. An exercise says which node to select, so there it stays.
     pub(crate) fn leave_crashed_target(&mut self) {
         self.refresh();
-        let Selection::Member(selected) = self.selection() else { return };
+        let Selection::Member(selected) = self.selection else { return };
         let has_crashed = selected.is_node() && self.is_down(selected);
-        if has_crashed && !self.is_target_prescribed() && !self.details {
+        if has_crashed && !self.is_target_prescribed() && !self.shows_detail_panes {
             self.reset_target();
         }
     }
@@ -125,12 +125,12 @@ impl Lab {
     /// Forgets the selection and the last target, so that the next fault goes to the default
     /// target.
     pub(in crate::tui) fn reset_target(&mut self) {
-        self.aim = Selection::Nothing;
-        self.mark = None;
+        self.selection = Selection::Nothing;
+        self.last_target = None;
     }
 
     /// Returns the node that a fault would affect now.
-    pub fn aimed(&self) -> Option<Address> {
+    pub fn target_node(&self) -> Option<Address> {
         self.node_of(&self.target())
     }
 
@@ -143,10 +143,10 @@ impl Lab {
 
     /// Returns the label of what a fault of `class` would target: `n2`, `the leader`, or a link
     /// such as `n1→n3` if the class has link faults.
-    pub fn target_words(&self, class: &Class) -> String {
+    pub fn target_label(&self, class: &Class) -> String {
         let has_link_faults =
-            class.variants.iter().any(|variant| variant.takes.contains(&TargetKind::Link));
-        match self.selection() {
+            class.variants.iter().any(|variant| variant.target_kinds.contains(&TargetKind::Link));
+        match self.selection {
             Selection::Link(from, to) if from.is_node() && has_link_faults => {
                 format!("{from}→{to}")
             }
@@ -170,14 +170,14 @@ impl Lab {
             .live_nodes()
             .find(|node| requested.contains(&node.address))
             .or_else(|| self.live_nodes().next())
-            .or(self.scene.nodes.first())?;
+            .or(self.snapshot.nodes.first())?;
         Some(node.address)
     }
 
     /// Returns whether a node is waiting for a leader, and enough nodes are left to elect one.
     fn expects_leader(&self) -> bool {
-        let down_count = self.scene.nodes.len() - self.live_nodes().count();
-        let is_tolerated = down_count <= usize::from(self.session.scenario().bound().down);
+        let down_count = self.snapshot.nodes.len() - self.live_nodes().count();
+        let is_tolerated = down_count <= usize::from(self.session.scenario().bound().crashed);
         is_tolerated
             && self.live_nodes().any(|node| event_glyphs::awaits_leader(node.status().role))
     }
@@ -225,7 +225,7 @@ impl Lab {
     /// Injects a fault into the current target. Returns a message for the user if the fault was
     /// refused, is latent or had a side effect.
     pub fn inject(&mut self, variant: &Variant) -> Option<String> {
-        if self.session.scenario().nodes == 1 && variant.takes.contains(&TargetKind::Link) {
+        if self.session.scenario().nodes == 1 && variant.target_kinds.contains(&TargetKind::Link) {
             let reason = "That fault needs a link between two nodes, and there is only one.";
             return Some(reason.to_owned());
         }
@@ -244,8 +244,8 @@ impl Lab {
         }
 
         // Without a selection, later faults go to the same node as this one.
-        if self.selection() == Selection::Nothing && fault.target().is_some() {
-            self.mark = self.node_of(&target);
+        if self.selection == Selection::Nothing && fault.target().is_some() {
+            self.last_target = self.node_of(&target);
         }
 
         // The notice depends on the run before the commands, which may limit its capacity.
@@ -269,14 +269,14 @@ impl Lab {
         let mut fault = (variant.make)(target, self.session.scenario().nodes);
         match &mut fault {
             FaultSpec::Correlated { domain, of, .. } => {
-                if self.selection() == Selection::Nothing
+                if self.selection == Selection::Nothing
                     && let Some(node) = self.node_in_shared_domain(*domain)
                 {
                     *of = Some(Target::Node(node));
                 }
             }
             FaultSpec::ChannelOmission { to, .. } | FaultSpec::SlowLink { to, .. } => {
-                if let Selection::Link(sender, receiver) = self.selection()
+                if let Selection::Link(sender, receiver) = self.selection
                     && sender.is_node()
                     && receiver.is_node()
                 {
@@ -291,7 +291,7 @@ impl Lab {
     /// Says what the user may not expect of a fault that is about to be injected.
     fn injection_notice(&self, fault: &FaultSpec) -> Option<String> {
         if let Some(Target::Node(target)) = fault.target()
-            && let Some(node) = self.scene.nodes.iter().find(|node| node.address == *target)
+            && let Some(node) = self.snapshot.nodes.iter().find(|node| node.address == *target)
             && node.is_crashed()
         {
             return Some(format!(
@@ -311,7 +311,7 @@ impl Lab {
                 Domain::Version => {
                     "All nodes run the same version, so all are affected.".to_owned()
                 }
-                _ => format!("All nodes are in one {}, so all are affected.", domain.word()),
+                _ => format!("All nodes are in one {}, so all are affected.", domain.name()),
             });
         }
         None
@@ -324,7 +324,7 @@ impl Lab {
 
     /// Returns why the other run cannot have a fault, such as one on a missing node.
     fn refusal_in_other_run(&self, fault: &FaultSpec) -> Option<String> {
-        let other_scenario = self.comparison()?.session().scenario();
+        let other_scenario = self.comparison.as_deref()?.session().scenario();
         if other_scenario.services().is_some() {
             return None;
         }
@@ -336,7 +336,7 @@ impl Lab {
     /// so injecting one must also add a capacity limit. Always `false` in a lesson, whose scenario
     /// must not be changed.
     fn has_unlimited_capacity(&self) -> bool {
-        let is_limited = self.scene.switches.iter().any(|(switch, _)| *switch == SHEDDING);
+        let is_limited = self.snapshot.switches.iter().any(|(switch, _)| *switch == SHEDDING);
         let in_lesson = self.controlling_exercise().is_some();
         self.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson
     }
@@ -354,8 +354,9 @@ impl Lab {
 
     /// Returns whether the failure domain of `node` has more than one node that is not down.
     fn shares_domain(&self, node: Address, domain: Domain) -> bool {
-        let domain_of =
-            |node: Address| self.scene.places.get(node.index()).map(|place| place.name(domain));
+        let domain_of = |node: Address| {
+            self.snapshot.locations.get(node.index()).map(|place| place.name(domain))
+        };
         self.live_nodes().filter(|member| domain_of(member.address) == domain_of(node)).count() > 1
     }
 }
@@ -403,9 +404,9 @@ mod tests {
             lab.refresh();
             assert_ne!(lab.target_node(), aimed, "{name}");
             crash(&mut lab);
-            let down = lab.scene.nodes.iter().filter(|node| node.is_crashed()).count();
+            let down = lab.snapshot.nodes.iter().filter(|node| node.is_crashed()).count();
             assert_eq!(down, 2, "{name}");
-            lab.aim = aimed.map_or(Selection::Nothing, Selection::Member);
+            lab.selection = aimed.map_or(Selection::Nothing, Selection::Member);
             let notice = lab.inject(&crash_stop::HALTING).expect("the lab says why not");
             assert!(notice.contains("has already crashed"), "{notice}");
         }
@@ -417,13 +418,17 @@ mod tests {
         assert!(lab.session.advance_to(Instant(2_000_000), u64::MAX));
         lab.refresh();
         let called = lab.recently_requested_nodes();
-        let mut nodes = lab.scene.nodes.iter().map(|node| node.address);
+        let mut nodes = lab.snapshot.nodes.iter().map(|node| node.address);
         let idle = nodes.rfind(|node| !called.contains(node)).expect("an idle node");
         assert!(matches!(lab.target(), Target::Node(node) if called.contains(&node)));
-        lab.aim = Selection::Member(idle);
+        lab.selection = Selection::Member(idle);
         assert_eq!(lab.inject(&gray::NODE), None);
         lab.refresh();
-        assert!(lab.news.text.contains("latent until a client sends"), "{}", lab.news.text);
+        assert!(
+            lab.status_line.text.contains("latent until a client sends"),
+            "{}",
+            lab.status_line.text
+        );
     }
 
     #[test]
@@ -455,7 +460,7 @@ mod tests {
             leaders.extend(lab.leader());
             lab.inject(action::variants('7').next().expect("a default variant"));
             lab.refresh();
-            let down = lab.scene.nodes.iter().filter(|node| node.is_crashed());
+            let down = lab.snapshot.nodes.iter().filter(|node| node.is_crashed());
             assert_eq!(down.count(), 2, "seed {seed}");
         }
         assert!(leaders.contains(&Address::Node(3)), "n3 is alone in its zone");
@@ -513,7 +518,7 @@ mod tests {
             for variant in ('1'..='9').flat_map(action::variants) {
                 let fault = (variant.make)(&Target::Node(Address::Node(1)), nodes);
                 // Every change of role cites configuration drift, even if no setting differs.
-                let is_always_cited = matches!(fault, FaultSpec::OwnSetting { .. });
+                let is_always_cited = matches!(fault, FaultSpec::DivergentSetting { .. });
                 if is_always_cited || session.refusal(&fault).is_none() {
                     continue;
                 }
@@ -540,10 +545,10 @@ mod tests {
     fn a_default_cluster_tolerates_the_loss_of_a_zone() {
         for (protocol, session) in default_labs() {
             let lab = pressed(&session, &correlated::ZONE).expect("it has zones");
-            let nodes = &lab.scene.nodes;
+            let nodes = &lab.snapshot.nodes;
             let down = nodes.iter().filter(|node| node.is_crashed()).count();
             // Two-phase commit tolerates no crash, so it only has to keep some nodes.
-            let tolerated = usize::from(session.scenario().bound().down);
+            let tolerated = usize::from(session.scenario().bound().crashed);
             let most = if tolerated == 0 { nodes.len() / 2 } else { tolerated };
             assert!((1..=most).contains(&down), "{protocol}: {down} of {}", nodes.len());
         }
@@ -561,8 +566,8 @@ mod tests {
                     EventKind::Delivered { from, detail } => {
                         passes |= from == gray && *detail.kind == PONG;
                     }
-                    EventKind::Withheld { detail, .. } => drops |= detail.asks().is_some(),
-                    EventKind::Client(ClientReport::Judged { .. }) => panic!("{protocol}"),
+                    EventKind::Dropped { detail, .. } => drops |= detail.requested_op().is_some(),
+                    EventKind::Client(ClientReport::HealthChanged { .. }) => panic!("{protocol}"),
                     _ => {}
                 }
             }
@@ -590,22 +595,22 @@ mod tests {
         let mut lab = opened("steady");
         crash(&mut lab);
         assert!(
-            lab.news.text.contains("crash the leader permanently. There is no leader yet"),
+            lab.status_line.text.contains("crash the leader permanently. There is no leader yet"),
             "{}",
-            lab.news.text
+            lab.status_line.text
         );
         assert!(lab.session.advance_to(Instant(1_000_000), u64::MAX));
         lab.heal_all();
         lab.refresh();
-        let healed = lab.news.text.split("F1 healed: crash n").nth(1);
-        assert!(healed.is_some(), "{}", lab.news.text);
+        let healed = lab.status_line.text.split("F1 healed: crash n").nth(1);
+        assert!(healed.is_some(), "{}", lab.status_line.text);
     }
 
     #[test]
     fn the_next_milestone_is_found_as_far_as_the_next_planned_fault() {
         let mut lab = opened("leader-crash");
         while lab.faults.is_empty() {
-            assert!(lab.news.text.is_empty() || lab.session.clock() < Instant(5_000_000));
+            assert!(lab.status_line.text.is_empty() || lab.session.clock() < Instant(5_000_000));
             assert!(lab.next_milestone());
             lab.refresh();
         }

@@ -109,7 +109,7 @@ impl Follower {
 impl Lab {
     /// Returns whether the screen follows one topic. Lessons, talks and the other views show all.
     pub(in crate::tui) fn follows_topic(&self) -> bool {
-        let is_guided = !self.sets_own_pace() || self.pace.is_timed();
+        let is_guided = !self.sets_own_pace() || self.speed.is_timed();
         let is_cluster = self.session.scenario().services().is_none();
         !is_guided && is_cluster && self.shows_only_overview() && !self.is_in_manual_mode()
     }
@@ -117,7 +117,7 @@ impl Lab {
     fn run_position(&self) -> RunPosition {
         RunPosition {
             clock: self.session.clock(),
-            steps: self.session.position().moves,
+            steps: self.session.position().steps,
             commands: self.session.commands().len(),
         }
     }
@@ -167,11 +167,11 @@ impl Lab {
             return;
         }
 
-        self.pacing.follower.narrate(self.scene.now, real_us);
+        self.pacing.follower.narrate(self.snapshot.now, real_us);
         self.keep_diagram();
         self.withdraw_report();
 
-        let has_new_sentence = self.pacing.narrator.advance(self.scene.now, real_us);
+        let has_new_sentence = self.pacing.narrator.advance(self.snapshot.now, real_us);
         if has_new_sentence {
             self.pacing.follower.focus.headline = None;
         }
@@ -193,7 +193,7 @@ impl Lab {
             && follower.is_sentence_read()
         {
             let live_topic =
-                self.session.diagram(&self.scene, None).and_then(|diagram| diagram.topic);
+                self.session.diagram(&self.snapshot, None).and_then(|diagram| diagram.topic);
             if live_topic != Some(topic) {
                 follower.focus.shot = None;
             }
@@ -219,10 +219,10 @@ impl Lab {
         let focus = &mut self.pacing.follower.focus;
         if let Some(shot) = &focus.shot
             && shot.topic().is_short_lived()
-            && let Some(diagram) = self.session.diagram_of(&self.scene, None, &shot.followed)
+            && let Some(diagram) = self.session.diagram_of(&self.snapshot, None, &shot.followed)
             && diagram.topic == Some(shot.topic())
         {
-            focus.last_diagram = Some((self.scene.now, diagram));
+            focus.last_diagram = Some((self.snapshot.now, diagram));
         }
     }
 
@@ -248,7 +248,7 @@ impl Lab {
         };
         let recommended =
             self.slow_motion_reason().map_or(RecommendedSpeed::Steady, RecommendedSpeed::Slow);
-        self.pace.slow_down(slowdown, recommended);
+        self.speed.slow_down(slowdown, recommended);
 
         let now = self.session.clock();
         let follower = &self.pacing.follower;
@@ -265,7 +265,7 @@ impl Lab {
         let facts = self.session.facts();
         let is_leaving_shot = follower.next.is_some() || follower.focus.is_fast_forwarding;
         let awaits_timeout =
-            shot.timeouts.first().is_some_and(|timeout| timeout.expires > self.scene.now);
+            shot.timeouts.first().is_some_and(|timeout| timeout.expires > self.snapshot.now);
         if is_leaving_shot || awaits_timeout || facts.acts_over_seconds {
             return None;
         }

@@ -12,7 +12,7 @@ use crate::sim::{ProcessState, Role};
 impl Lab {
     /// Lets the run of a slide continue by itself, with a health monitor added.
     pub(crate) fn leave_slide(&mut self) {
-        self.set_talk_bounds(None);
+        self.talk_bounds = None;
         // A service graph is kept as it is. It plays on, unless it is shown as an incident.
         if self.session.scenario().services().is_some() {
             self.running = self.incident.shown().is_none();
@@ -62,5 +62,5 @@ fn with_monitor(slide: &Session) -> Option<Session> {
 }
 
 fn node_states(run: &Session) -> Vec<(ProcessState, Role)> {
-    run.scene().nodes.iter().map(|node| (node.process_state(), node.status().role)).collect()
+    run.snapshot().nodes.iter().map(|node| (node.process_state(), node.status().role)).collect()
 }

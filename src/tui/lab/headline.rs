@@ -23,7 +23,8 @@ impl Lab {
     /// Returns whether the headline has no sentence, or has been on the screen for long enough.
     fn may_replace_headline(&self) -> bool {
         let follower = &self.pacing.follower;
-        let Some(Headline { says: [first_sentence, _], .. }) = &follower.focus.headline else {
+        let Some(Headline { explanation: [first_sentence, _], .. }) = &follower.focus.headline
+        else {
             return true;
         };
         if first_sentence.is_empty() {
@@ -32,7 +33,7 @@ impl Lab {
         match self.pacing.narrator.progress() {
             // The narrator is about to show the first event after a fault. That event would replace
             // a new headline before it could be read.
-            Some(Progress::StepsShown(0)) if !self.pace.is_fixed() => false,
+            Some(Progress::StepsShown(0)) if !self.speed.is_fixed() => false,
             // The narrator is showing events, and gives their sentences time to be read itself.
             Some(Progress::StepsShown(1..)) => follower.headline_us >= STATUS_US,
             _ => follower.headline_us >= READING_US && !self.is_result_near(),
@@ -47,7 +48,7 @@ impl Lab {
         if shot.reports.is_empty() || focus.is_fast_forwarding {
             return false;
         }
-        let now = self.scene.now;
+        let now = self.snapshot.now;
         now < shot.ends && shot.timing.advance(now, READING_US) >= shot.ends
     }
 

@@ -57,7 +57,7 @@ impl Lab {
     /// Returns the failure classes tried so far, if the hint says to restart. After any other
     /// restart, no class counts as tried.
     pub(crate) fn classes_to_carry_over(&self) -> Option<Vec<&'static str>> {
-        let run = Assessment::with_scene(&self.session, &self.scene);
+        let run = Assessment::with_scene(&self.session, &self.snapshot);
         if !matches!(Situation::of(self, &run).hint(), Some(TourStep::Restart)) {
             return None;
         }
@@ -204,7 +204,7 @@ impl<'a> Situation<'a> {
 
     /// Returns whether `fault` is the user's own, and they have seen all that it has to show.
     fn should_heal(&self, fault: &AssessedFault) -> bool {
-        let is_users = fault.fault.origin == Origin::Hand;
+        let is_users = fault.fault.origin == Origin::User;
         let has_more_to_show = fault.is_armed || self.has_unexamined_stale_leader();
         let walkthrough = self.lab.pacing.narrator.walkthrough();
         let has_events = walkthrough.is_some_and(|walkthrough| !walkthrough.events.is_empty());

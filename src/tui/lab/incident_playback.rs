@@ -53,11 +53,11 @@ impl Lab {
     /// Leaves the story for the service graph, and selects the failing service if nothing is
     /// selected.
     pub(in crate::tui) fn park_incident(&mut self) {
-        if self.selection() == Selection::Nothing
+        if self.selection == Selection::Nothing
             && let Some(player) = self.incident.shown_mut()
         {
             player.opened_on = failing_part(&self.session);
-            self.aim = player.opened_on.map_or(Selection::Nothing, Selection::Member);
+            self.selection = player.opened_on.map_or(Selection::Nothing, Selection::Member);
         }
         self.incident.swap();
     }
@@ -67,7 +67,7 @@ impl Lab {
         let opened_on = self.incident.player().and_then(|player| player.opened_on);
         let preselected =
             opened_on.or_else(|| self.controlling_exercise()?.tutor().selects(self.session()));
-        match self.selection() {
+        match self.selection {
             Selection::Nothing => false,
             Selection::Member(member) => Some(member) != preselected,
             _ => true,
@@ -77,7 +77,7 @@ impl Lab {
     /// Returns from the service graph to the story.
     pub(in crate::tui) fn resume_incident(&mut self) {
         self.incident.swap();
-        self.aim = Selection::Nothing;
+        self.selection = Selection::Nothing;
         if let Some(player) = self.incident.shown_mut() {
             player.opened_on = None;
         }
@@ -227,7 +227,7 @@ impl Lab {
         if self.running && player.pending_seek.is_none() {
             let run = player.known_run(&self.session);
             let telling = player.telling(&self.session);
-            let Span(elapsed_us) = self.pace.due(real_us);
+            let Span(elapsed_us) = self.speed.due(real_us);
             player.playhead.play(&run, telling, elapsed_us);
             self.stop_at_end();
         }

@@ -48,10 +48,10 @@ impl Lab {
         // Setting a switch before any fault only prepares the run, and starts no attempt at a task.
         let is_preparation = matches!(command, RunCommand::Set { .. }) && self.faults.is_empty();
 
-        if let Some(comparison) = self.other.as_deref_mut() {
+        if let Some(comparison) = self.comparison.as_deref_mut() {
             comparison.apply(&self.session, command.clone());
         }
-        if let Some(exercise) = self.guide.as_deref_mut() {
+        if let Some(exercise) = self.exercise.as_deref_mut() {
             self.running = exercise.apply(&mut self.session, command);
         } else {
             self.session.apply(command);
@@ -98,14 +98,13 @@ impl Lab {
     /// events, which belong to the old branch.
     fn forget_old_branch(&mut self, first_new_record: EventId) {
         self.first_unlogged = first_new_record;
-        self.inquiry = None;
-        self.chains.retain(|chain| chain.finding.event < first_new_record);
+        self.analysis = None;
+        self.explanations.retain(|chain| chain.finding.event < first_new_record);
     }
 
     /// Lists the faults that [`Lab::heal`] would heal.
     pub(crate) fn selected_faults(&self) -> Vec<FaultId> {
-        let selection =
-            if self.has_own_selection() { self.selection() } else { Selection::Nothing };
+        let selection = if self.has_own_selection() { self.selection } else { Selection::Nothing };
         match selection {
             Selection::Member(node) => self.faults_on_node(node),
             Selection::Link(from, to) => {
@@ -127,7 +126,7 @@ impl Lab {
     }
 
     fn faults_on_link(&self, from: Address, to: Address) -> Vec<FaultId> {
-        let links = self.scene.links.iter().filter(|link| link.from == from && link.to == to);
+        let links = self.snapshot.links.iter().filter(|link| link.from == from && link.to == to);
         links.map(|link| link.fault).collect()
     }
 
@@ -144,8 +143,8 @@ impl Lab {
     /// Returns whether a fault acts on a node or on one of its links, or has the node as its
     /// target.
     fn is_fault_on(&self, fault: &Fault, address: Address) -> bool {
-        let node = self.scene.nodes.iter().find(|node| node.address == address);
-        let mut faulty_links = self.scene.links.iter().filter(|link| link.fault == fault.id);
+        let node = self.snapshot.nodes.iter().find(|node| node.address == address);
+        let mut faulty_links = self.snapshot.links.iter().filter(|link| link.fault == fault.id);
 
         let acts_on_node = node.is_some_and(|node| node.faults.contains(&fault.id));
         let acts_on_link = faulty_links.any(|link| link.from == address || link.to == address);
@@ -155,13 +154,13 @@ impl Lab {
 
     /// Heals every fault. Returns a message for the user.
     pub fn heal_all(&mut self) -> Option<String> {
-        self.mark = None;
+        self.last_target = None;
 
         // The harm of an incident's own faults outlives them, so only the user's are healed.
         let is_incident = self.repairable_incident().is_some();
         let ids: Vec<FaultId> = self
             .unhealed_faults()
-            .filter(|fault| !is_incident || fault.origin == Origin::Hand)
+            .filter(|fault| !is_incident || fault.origin == Origin::User)
             .map(|fault| fault.id)
             .collect();
 
@@ -231,7 +230,7 @@ impl Lab {
         for crash in self.crashes_of(node) {
             trial.apply(RunCommand::Heal(crash));
         }
-        trial.scene().nodes[node.index()].is_crashed()
+        trial.snapshot().nodes[node.index()].is_crashed()
     }
 
     /// Says how to restart a node that is kept down by more than its own crash.
@@ -267,7 +266,7 @@ impl Lab {
     pub fn forwards(&mut self) -> bool {
         self.running = false;
         let moved = self.session.step();
-        if let Some(exercise) = self.guide.as_deref_mut() {
+        if let Some(exercise) = self.exercise.as_deref_mut() {
             exercise.judge(&self.session);
         }
         self.select_newest();
@@ -301,19 +300,19 @@ impl Lab {
 
     /// Like `next_milestone`, but returns `None` and stays in place if `meter` stops the search.
     pub(crate) fn next_milestone_unless_stopped(&mut self, meter: &Meter) -> Option<bool> {
-        let position = self.session.position().moves;
+        let position = self.session.position().steps;
         let is_already_simulated = self
             .session
             .milestones()
             .rev()
-            .take_while(|milestone| milestone.moves > position)
+            .take_while(|milestone| milestone.steps > position)
             .any(|milestone| milestone.kind() != Kind::Commit);
         if is_already_simulated {
             return Some(self.seek(Seek::Next(None)));
         }
 
         // Search in a copy, which a stop can discard.
-        let is_in_past = position < self.session.frontier().moves;
+        let is_in_past = position < self.session.frontier().steps;
         let mut ahead = self.session.clone();
         if is_in_past {
             ahead.seek(Seek::End);
@@ -360,7 +359,7 @@ impl Lab {
 
     /// Switches to the branch of the run's history at `index`, positioned at its latest simulated
     /// event. Returns the branch's name.
-    pub fn go_over(&mut self, index: usize) -> &str {
+    pub fn switch_branch(&mut self, index: usize) -> &str {
         self.running = false;
         let saved_commands = self.saved_commands();
         self.session.switch_branch(index);
@@ -369,7 +368,7 @@ impl Lab {
 
         // The selected event and the explanations belong to the previous branch.
         self.event = None;
-        self.chains.clear();
+        self.explanations.clear();
         self.cancel_analysis();
 
         self.mark_all_logged();
@@ -402,7 +401,7 @@ impl Lab {
     /// start of the talk's current step, and not at all if the speaker has selected an event to
     /// inject at.
     fn take_over_from_talk(&mut self, command: &RunCommand) {
-        let Some(bounds) = &mut self.cue else { return };
+        let Some(bounds) = &mut self.talk_bounds else { return };
         bounds.until = None;
         let step_start = bounds.from;
 

@@ -87,7 +87,7 @@ impl Lab {
         if self.tour().is_none() {
             return Err(NO_TOUR);
         }
-        let run = Assessment::with_scene(&self.session, &self.scene);
+        let run = Assessment::with_scene(&self.session, &self.snapshot);
         let Some(next) = self.untried_lab_experiment(&run) else {
             return Err("This run has had both experiments. Restart it, or change the protocol.");
         };
@@ -104,7 +104,7 @@ impl Lab {
         let fault = self.next_lab_experiment().ok()?.fault.clone();
 
         let settled_at =
-            lab_experiments::settled_at(&Assessment::with_scene(&self.session, &self.scene));
+            lab_experiments::settled_at(&Assessment::with_scene(&self.session, &self.snapshot));
         // A rewound run still has the user's later commands scheduled. Stop before the first.
         let start = self.before_next_input(settled_at).max(self.session.clock());
         self.session.advance_to(start, u64::MAX);

@@ -20,7 +20,7 @@ use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::page_content::{Block, FREE_PLAY};
 use crate::lessons::progress::Answer;
 use crate::lessons::review_plan::Topic;
-use crate::lessons::tutor::comparison::Beside;
+use crate::lessons::tutor::comparison::SideBySideRuns;
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::lessons::tutor::{self, Section};
 use crate::lessons::{Input, Lesson, Page, Practice, Tutor};
@@ -147,8 +147,8 @@ impl LessonController {
         self.page = self.tutor.screen(session);
         if let Some((_, review)) = &self.review {
             "Review".clone_into(&mut self.page.title);
-            self.page.beat = review.number;
-            self.page.of = review.of;
+            self.page.step_number = review.number;
+            self.page.step_count = review.of;
         }
         self.write_attempt(session);
 
@@ -206,10 +206,10 @@ impl LessonController {
     }
 
     /// Returns whether virtual time may run now.
-    pub fn runs(&self) -> bool {
+    pub fn lets_time_run(&self) -> bool {
         match self.attempt() {
             Some(attempt) => attempt.phase == Phase::Playing,
-            None => self.tutor.runs(),
+            None => self.tutor.is_clock_running(),
         }
     }
 
@@ -356,19 +356,19 @@ impl LessonController {
     }
 
     /// Returns whether the lesson controls the run, as opposed to free play.
-    pub fn leads(&self) -> bool {
+    pub fn controls_run(&self) -> bool {
         self.page.kind != FREE_PLAY
     }
 
     /// Returns the runs that the lesson shows side by side, with their display names.
-    pub fn beside(&self) -> Option<(&Beside, Vec<String>)> {
+    pub fn beside(&self) -> Option<(&SideBySideRuns, Vec<String>)> {
         Some((self.tutor.beside()?, self.tutor.names_beside()))
     }
 
     /// Returns whether the learner has yet to answer a question about the run, in which case the
     /// screen hides verdicts that could reveal the answer.
     pub(crate) fn asks_question(&self) -> bool {
-        self.tutor.asks()
+        self.tutor.has_open_question()
     }
 
     pub(crate) const fn tutor(&self) -> &Tutor {
@@ -393,7 +393,7 @@ impl LessonController {
 
     /// Returns a sentence that says up to what time the side-by-side runs are identical.
     pub fn told_beside(&self, now: Instant) -> String {
-        self.tutor.told_beside(now)
+        self.tutor.describe_common_prefix(now)
     }
 
     /// Returns whether the lesson has ended and the learner is not in free play.
@@ -402,7 +402,7 @@ impl LessonController {
     }
 
     /// Returns a message about what the learner must do before continuing.
-    pub fn first(&self) -> &'static str {
+    pub fn pending_instruction(&self) -> &'static str {
         match self.attempt() {
             Some(attempt) if attempt.phase == Phase::Playing => attempt_page::WATCH,
             _ => self.tutor.first(),
@@ -410,7 +410,7 @@ impl LessonController {
     }
 
     /// Returns whether the lesson is waiting for an answer.
-    pub fn waits(&self) -> bool {
+    pub fn awaits_answer(&self) -> bool {
         let mut offers = self.page.offers.iter();
         offers.any(|offer| matches!(offer.input, Input::Digit(_) | Input::Reason(_)))
     }
@@ -423,7 +423,7 @@ impl LessonController {
 impl Lab {
     /// Returns the lesson that controls the run, unless the learner has left it for the lab.
     pub(in crate::tui) fn controlling_exercise(&self) -> Option<&LessonController> {
-        self.exercise().filter(|exercise| exercise.controls_run())
+        self.exercise.as_deref().filter(|exercise| exercise.controls_run())
     }
 
     /// Returns whether the user controls time, rather than a lesson or a talk.
@@ -441,7 +441,7 @@ impl Lab {
         }
         let is_hint_in_attempt = phase.is_some() && input == Input::Hint;
 
-        let exercise = self.guide.as_deref_mut()?;
+        let exercise = self.exercise.as_deref_mut()?;
         let refusal = exercise.step(&mut self.session, input).err();
         exercise.tutor.confirm_quiz(&mut self.session);
         let notice = exercise.tutor.take_notice();
@@ -460,7 +460,7 @@ impl Lab {
 
     /// Replaces the open lesson with an edited version of it, keeping the learner's position.
     pub(crate) fn reload_lesson(&mut self, lesson: Lesson) {
-        let Some(exercise) = self.guide.as_deref_mut() else { return };
+        let Some(exercise) = self.exercise.as_deref_mut() else { return };
         exercise.tutor.revise(&mut self.session, lesson);
         exercise.attempt = None;
         self.reset_view();
@@ -471,31 +471,31 @@ impl Lab {
     pub(crate) fn reset_view(&mut self) {
         // Refresh the page first, because `sync_attempt` reads from it whether the learner has left
         // the lesson for the lab.
-        if let Some(exercise) = &mut self.guide {
+        if let Some(exercise) = &mut self.exercise {
             exercise.refresh(&self.session);
         }
         self.sync_attempt();
-        self.running = self.exercise().is_some_and(LessonController::lets_time_run);
-        if let Some(exercise) = self.exercise()
+        self.running = self.exercise.as_deref().is_some_and(LessonController::lets_time_run);
+        if let Some(exercise) = self.exercise.as_deref()
             && let Some(node) = exercise.tutor.selects(&self.session)
         {
-            self.aim = Selection::Member(node);
+            self.selection = Selection::Member(node);
         }
 
         self.event = None;
         self.scroll = 0;
-        self.other = None;
-        self.watcher = None;
-        self.details = false;
+        self.comparison = None;
+        self.viewpoint = None;
+        self.shows_detail_panes = false;
         self.picture = crate::tui::overview::Picture::Cluster;
-        if let Some(exercise) = self.exercise_mut() {
+        if let Some(exercise) = self.exercise.as_deref_mut() {
             exercise.scroll = 0;
             exercise.selected = None;
         }
 
         // Discard cached explanations of failures. They are looked up by event ID, and the same ID
         // can denote a different event in the new run.
-        self.chains = Vec::new();
+        self.explanations = Vec::new();
         self.cancel_analysis();
 
         self.mark_all_logged();

@@ -9,10 +9,10 @@ use crate::tui::page::ending::practice;
 /// Adds keys to the last page of a lesson. `next` announces the next lesson.
 pub(super) fn add_offers(page: &mut Page, tutor: &Tutor, next: &str) {
     if !next.is_empty() {
-        page.offers.insert(0, Offer { input: Input::Next, key: "enter".into(), does: "next" });
+        page.offers.insert(0, Offer { input: Input::Next, key: "enter".into(), label: "next" });
     }
     if !tutor.passes() {
-        page.offers.insert(0, Offer { input: Input::Restart, key: "r".into(), does: "try again" });
+        page.offers.insert(0, Offer { input: Input::Restart, key: "r".into(), label: "try again" });
     }
 }
 

@@ -49,7 +49,7 @@ impl ManualState {
 /// The state before one of the user's actions.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct UndoPoint {
-    moves: u64,
+    steps: u64,
     selected: Option<usize>,
     next_record: EventId,
 }
@@ -120,7 +120,7 @@ impl Lab {
 
     /// Pauses a new run of a script before its first action.
     pub(in crate::tui) fn skip_script_setup(&mut self) {
-        let has_started = self.session.position().moves > 0;
+        let has_started = self.session.position().steps > 0;
         if has_started || !self.session.scenario().is_scripted() || !self.user_controls_time() {
             return;
         }
@@ -141,7 +141,7 @@ impl Lab {
 
     /// Returns the selected node or client.
     pub(in crate::tui) fn selected_member(&self) -> Address {
-        match self.selection() {
+        match self.selection {
             Selection::Member(member) => member,
             _ => self.target_node().unwrap_or(Address::Node(1)),
         }
@@ -195,8 +195,8 @@ impl Lab {
         self.event = None;
         self.jump = None;
         if sentence != Sentence::StartClock {
-            self.details = false;
-            self.other = None;
+            self.shows_detail_panes = false;
+            self.comparison = None;
         }
         self.finish_step();
         Ok(())
@@ -222,14 +222,14 @@ impl Lab {
         self.session.forget_undone();
         self.limit_saved_to_common_prefix(&saved);
         let next_record = self.session.next_record();
-        self.chains.retain(|chain| chain.finding.event < next_record);
+        self.explanations.retain(|chain| chain.finding.event < next_record);
         self.add_undo_point();
     }
 
     /// Records an undo point. Unlike `begin_action`, this keeps what was undone.
     pub(super) fn add_undo_point(&mut self) {
         self.manual.history.push(UndoPoint {
-            moves: self.session.position().moves,
+            steps: self.session.position().steps,
             selected: self.manual.selected,
             next_record: self.session.next_record(),
         });
@@ -238,8 +238,8 @@ impl Lab {
 
     /// Returns the first record of the user's latest action, or else of the script's current line.
     pub(in crate::tui) fn action_start(&self) -> EventId {
-        let moves = self.session.position().moves;
-        let before_action = self.manual.history.iter().rfind(|point| point.moves < moves);
+        let moves = self.session.position().steps;
+        let before_action = self.manual.history.iter().rfind(|point| point.steps < moves);
         let action_start = before_action.map(|point| point.next_record);
         let line_start = self.session.director().and_then(start_of_current_line);
         action_start.max(line_start).unwrap_or(self.session.next_record())
@@ -249,12 +249,12 @@ impl Lab {
     /// whether the run has moved.
     pub(in crate::tui) fn undo(&mut self) -> bool {
         let position = self.session.position();
-        self.manual.history.retain(|point| point.moves < position.moves);
+        self.manual.history.retain(|point| point.steps < position.steps);
         self.manual.reset_diagram();
 
         if let Some(point) = self.manual.history.pop() {
             self.manual.selected = point.selected;
-            return self.seek(Seek::Moves(point.moves));
+            return self.seek(Seek::Steps(point.steps));
         }
         self.manual.selected = None;
 
@@ -270,7 +270,7 @@ impl Lab {
 
         // Take back one move of the script, but never the start of its nodes.
         if self.session.director().is_some_and(is_past_setup) {
-            return self.seek(Seek::Moves(position.moves - 1));
+            return self.seek(Seek::Steps(position.steps - 1));
         }
         false
     }
@@ -313,7 +313,7 @@ impl Lab {
     /// Delivers one tick's share of the messages in flight, so that they all take `ROUND_US`.
     fn deliver_due_messages(&mut self, real_us: u64) {
         let messages_per_round =
-            self.scene.flights.len().clamp(ROUND_MESSAGES_MIN, ROUND_MESSAGES_MAX) as u64;
+            self.snapshot.flights.len().clamp(ROUND_MESSAGES_MIN, ROUND_MESSAGES_MAX) as u64;
         let message_us = ROUND_US / messages_per_round;
         self.manual.played_us += real_us.min(ROUND_US);
         while self.manual.played_us >= message_us && self.is_in_manual_mode() && !self.is_quiet() {

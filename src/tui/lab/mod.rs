@@ -4,7 +4,6 @@
 //! `Lab::tick` to advance playback and background work, and `Lab::refresh` after each change. The
 //! user commands that change the run are in `inject_heal_seek`.
 
-mod accessors;
 mod analysis;
 pub(crate) mod attempt;
 mod attempt_page;
@@ -101,10 +100,10 @@ pub struct Lab {
     /// Whether playback is running.
     pub running: bool,
     /// The playback speed.
-    pub pace: PlaybackSpeed,
+    pub speed: PlaybackSpeed,
     /// Whether the detail panes (events, clients, inspector and log) are shown instead of the
     /// single-diagram overview.
-    pub details: bool,
+    pub shows_detail_panes: bool,
     /// The diagram that the overview shows.
     pub picture: Picture,
     /// The pane with the keyboard focus.
@@ -113,13 +112,13 @@ pub struct Lab {
     pub zoomed: bool,
     /// The selected fault target. With no selection, faults target the leader or else the first
     /// node.
-    pub aim: Selection,
+    pub selection: Selection,
     /// The node hit by the last fault that the user injected without selecting a target. It remains
     /// the default target while it runs, even after a failover.
-    pub mark: Option<Address>,
+    pub last_target: Option<Address>,
     /// Number of user commands, from the first, that are already saved. If the run has more
     /// commands than this, leaving it requires confirmation.
-    pub kept: usize,
+    pub saved_commands: usize,
     /// Number of simulation steps that are already saved. In manual mode, delivering a message adds
     /// steps but no command.
     saved_steps: u64,
@@ -131,37 +130,37 @@ pub struct Lab {
     pub scroll: usize,
     /// The explanations (causal chains from fault to failure) that the user has requested, newest
     /// first.
-    pub chains: Vec<Chain>,
+    pub explanations: Vec<Chain>,
     /// The reruns that mark the causes on the overview.
     pub(super) attribution: Attribution,
     /// The cause analysis in progress.
-    pub inquiry: Option<CauseAnalysis>,
+    pub analysis: Option<CauseAnalysis>,
     /// The search for a fix, which starts once the cause analysis has finished.
-    pub helps: Option<RemedySearch>,
+    pub remedy_search: Option<RemedySearch>,
     /// Whether the user's last action was to heal a fault. Repeating it at once heals all faults.
     pub healed_just_now: bool,
     /// A snapshot of the simulated nodes, links and messages, refreshed after each change.
-    pub scene: WorldSnapshot,
+    pub snapshot: WorldSnapshot,
     /// The faults so far, each with its status.
     pub faults: Vec<(Fault, FaultStatus)>,
     /// The status line, which describes the latest significant event.
-    pub news: StatusLine,
+    pub status_line: StatusLine,
     /// The comparison run, if any: a copy of this run with one change, shown side by side.
-    pub other: Option<Box<ComparisonView>>,
+    pub comparison: Option<Box<ComparisonView>>,
     /// What that comparison is about.
     compared: comparison::Compared,
     /// The run that this one is a changed copy of, if any.
     lineage: changed_run::Lineage,
     /// The node, client or monitor whose point of view is shown instead of the true state of the
     /// system, if any.
-    pub watcher: Option<Viewpoint>,
+    pub viewpoint: Option<Viewpoint>,
     /// The changes that the scenario file suggests trying in a side-by-side comparison (its
     /// what-ifs).
-    pub asked: Vec<String>,
+    pub what_ifs: Vec<String>,
     /// The lesson that controls the run, if any.
-    pub guide: Option<Box<LessonController>>,
+    pub exercise: Option<Box<LessonController>>,
     /// The times between which a talk (a prepared presentation) plays this run, if one opened it.
-    pub cue: Option<PlaybackBounds>,
+    pub talk_bounds: Option<PlaybackBounds>,
     /// The state of the incident view, if the run models a real-world incident.
     pub(super) incident: IncidentMode,
     /// The first trace record that has not been written to the program's log yet.
@@ -221,9 +220,9 @@ pub(super) struct TalkRuns {
 impl Lab {
     /// Opens a session and starts playback.
     pub fn new(session: Session, name: String) -> Lab {
-        let pace = PlaybackSpeed::fitting(session.scenario().protocol.entry().name);
+        let speed = PlaybackSpeed::fitting(session.scenario().protocol.entry().name);
         let mut lab = Lab {
-            scene: session.scene(),
+            snapshot: session.snapshot(),
             faults: session.faults(),
             first_unlogged: session.next_record(),
             why: Explanations::default(),
@@ -233,34 +232,34 @@ impl Lab {
             jump: None,
             limits: RecordingLimits { attribution_events: u64::MAX, horizon: None, end: None },
             talk_runs: TalkRuns::default(),
-            kept: session.commands().len(),
-            saved_steps: session.frontier().moves,
+            saved_commands: session.commands().len(),
+            saved_steps: session.frontier().steps,
             has_saved_solution: homework_grading::is_solved(&session),
             session,
             name,
             running: true,
-            pace,
-            details: false,
+            speed,
+            shows_detail_panes: false,
             picture: Picture::Cluster,
             focus: Pane::Grid,
             zoomed: false,
-            aim: Selection::Nothing,
-            mark: None,
+            selection: Selection::Nothing,
+            last_target: None,
             event: None,
             scroll: 0,
-            chains: Vec::new(),
+            explanations: Vec::new(),
             attribution: Attribution::default(),
-            inquiry: None,
-            helps: None,
+            analysis: None,
+            remedy_search: None,
             healed_just_now: false,
-            news: StatusLine::default(),
-            other: None,
+            status_line: StatusLine::default(),
+            comparison: None,
             compared: comparison::Compared::default(),
             lineage: changed_run::Lineage::default(),
-            watcher: None,
-            asked: Vec::new(),
-            guide: None,
-            cue: None,
+            viewpoint: None,
+            what_ifs: Vec::new(),
+            exercise: None,
+            talk_bounds: None,
             incident: IncidentMode::None,
             earlier_classes: BTreeSet::new(),
             is_inspecting: false,
@@ -292,31 +291,31 @@ impl Lab {
 
     /// Refreshes the cached data used for drawing. Call this after each change.
     pub fn refresh(&mut self) {
-        self.scene = self.session.scene();
+        self.snapshot = self.session.snapshot();
         self.faults = self.session.faults();
 
         self.check_narration();
         self.drop_outdated_shots();
         self.advance_talk_runs();
         if self.marks_causes() {
-            self.attribution.follow(&Assessment::with_scene(&self.session, &self.scene));
+            self.attribution.follow(&Assessment::with_scene(&self.session, &self.snapshot));
         } else {
             self.attribution = Attribution::default();
         }
 
         self.log_new_milestones();
-        self.news = status_line::newest(self);
+        self.status_line = status_line::newest(self);
         if let Some(player) = self.incident.shown_mut() {
             player.sync(&self.session);
         }
-        if let Some(exercise) = self.guide.as_deref_mut() {
+        if let Some(exercise) = self.exercise.as_deref_mut() {
             exercise.refresh(&self.session);
         }
     }
 
     /// Brings the runs that a talk shows beside this one up to its clock, while the talk plays.
     fn advance_talk_runs(&mut self) {
-        let is_talk_playing = self.talk_bounds().is_some_and(|bounds| bounds.until.is_some());
+        let is_talk_playing = self.talk_bounds.is_some_and(|bounds| bounds.until.is_some());
         if !is_talk_playing {
             return;
         }
@@ -353,7 +352,7 @@ impl Lab {
             || self.jump.is_some()
             || self.pacing.narrator.is_searching()
             || self.why.is_waiting
-            || self.is_analysing()
+            || self.analysis.is_some()
             || self.attribution.is_busy()
             || self.is_searching_for_fix()
             || self.is_searching_for_trigger()
@@ -363,7 +362,9 @@ impl Lab {
 
     /// Returns whether the comparison run is still catching up.
     pub fn waits_for_other(&self) -> bool {
-        self.comparison().is_some_and(|comparison| !comparison.has_caught_up_with(&self.session))
+        self.comparison
+            .as_deref()
+            .is_some_and(|comparison| !comparison.has_caught_up_with(&self.session))
     }
 
     /// Advances playback and background work by `real_us` microseconds of wall-clock time. Work
@@ -385,33 +386,34 @@ impl Lab {
     }
 
     /// Returns whether the lesson has paused the run to wait for the learner.
-    pub fn held_by_lesson(&self) -> bool {
-        self.exercise().is_some_and(|exercise| !exercise.lets_time_run())
+    pub fn is_paused_by_lesson(&self) -> bool {
+        self.exercise.as_deref().is_some_and(|exercise| !exercise.lets_time_run())
     }
 
     /// Returns the least simulated time for which a message is on screen, so that the eye can
     /// follow it.
     pub fn glow(&self) -> Span {
-        if self.running { self.pace.within(CROSSING_US).min(MESSAGE_LINGER_MAX) } else { GLOW }
+        if self.running { self.speed.within(CROSSING_US).min(MESSAGE_LINGER_MAX) } else { GLOW }
     }
 
     /// Returns whether the overview shows the sequence diagram.
-    pub fn shows_rows(&self) -> bool {
-        !self.details && matches!(self.picture, Picture::SpaceTime(_))
+    pub fn shows_sequence_diagram(&self) -> bool {
+        !self.shows_detail_panes && matches!(self.picture, Picture::SpaceTime(_))
     }
 
     /// Switches the overview to the diagram `picture`. If `picture` is already shown, switches back
     /// to the cluster diagram.
     pub(super) fn toggle_diagram(&mut self, picture: Picture) {
-        let is_shown = !self.details && discriminant(&self.picture) == discriminant(&picture);
+        let is_shown =
+            !self.shows_detail_panes && discriminant(&self.picture) == discriminant(&picture);
         self.picture = if is_shown { Picture::Cluster } else { picture };
-        self.details = false;
+        self.shows_detail_panes = false;
         self.focus = Pane::Grid;
     }
 
     /// Returns the leader with the highest epoch among the nodes that are not down.
     pub fn leader(&self) -> Option<Address> {
-        self.scene.leader()
+        self.snapshot.leader()
     }
 
     /// Returns the digit keys of the fault classes that the user has injected, in this run or
@@ -419,7 +421,7 @@ impl Lab {
     pub(crate) fn injected_classes(&self) -> BTreeSet<char> {
         let mut digits = self.earlier_classes.clone();
         for (fault, _) in &self.faults {
-            if fault.origin == Origin::Hand {
+            if fault.origin == Origin::User {
                 digits.insert(faults::class(&fault.spec).digit);
             }
         }
@@ -452,7 +454,7 @@ impl Lab {
         if let Some(selected) = self.selected_finding() {
             return Some(selected.clone());
         }
-        let run = Assessment::with_scene(&self.session, &self.scene);
+        let run = Assessment::with_scene(&self.session, &self.snapshot);
         self.subject().question(&run).or_else(|| Subject::default().question(&run))
     }
 
@@ -481,5 +483,22 @@ impl Lab {
     /// Skips logging for all trace records so far, for example after switching branches.
     pub(super) fn mark_all_logged(&mut self) {
         self.first_unlogged = self.session.next_record();
+    }
+
+    pub(crate) const fn is_in_exercise(&self) -> bool {
+        self.exercise.is_some()
+    }
+
+    pub(crate) const fn is_in_talk(&self) -> bool {
+        self.talk_bounds.is_some()
+    }
+
+    pub(crate) const fn is_comparing(&self) -> bool {
+        self.comparison.is_some()
+    }
+
+    /// Returns whether the user has asked why something happened, and the result is still cached.
+    pub(crate) const fn has_explanations(&self) -> bool {
+        !self.explanations.is_empty()
     }
 }

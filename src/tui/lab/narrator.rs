@@ -257,7 +257,7 @@ impl Lab {
         let Some(Search { forecast, end }) = &mut narrator.search else { return };
         let Some(LatestChange { change, .. }) = &narrator.examined else { return };
 
-        let steps_max = self.session.position().moves + STEPS_MAX;
+        let steps_max = self.session.position().steps + STEPS_MAX;
         while forecast.end() < *end && forecast.steps() < steps_max {
             forecast.extend(*end);
             if out_of_time() {
@@ -346,7 +346,7 @@ impl Lab {
         if !keeps_last_shot {
             self.leave_shots();
         }
-        self.pace.catch_up(gap, HURRY_US);
+        self.speed.catch_up(gap, HURRY_US);
         // Cover the gap in `HURRY_US`, but never play slower than real time.
         let tick = Span(gap.0.max(HURRY_US) * real_us / HURRY_US);
         Some(verdict_at.min(now + tick))

@@ -12,7 +12,7 @@ impl Lab {
     pub fn shown_target(&self) -> Selection {
         match (self.focus, self.event) {
             (Pane::Events | Pane::Chain | Pane::Timeline, Some(id)) => Selection::Record(id),
-            _ => self.selection(),
+            _ => self.selection,
         }
     }
 
@@ -21,7 +21,7 @@ impl Lab {
         match what {
             Selection::Nothing => {}
             Selection::Record(id) => self.event = Some(id),
-            Selection::Member(_) | Selection::Link(..) => self.aim = what,
+            Selection::Member(_) | Selection::Link(..) => self.selection = what,
         }
     }
 
@@ -51,8 +51,8 @@ impl Lab {
     /// client in the inspector.
     pub(crate) fn open_selection(&mut self) {
         // In a comparison, go to where the two runs first differ.
-        if let Some(comparison) = self.comparison()
-            && let Some(divergence) = comparison.twin.shared.parting
+        if let Some(comparison) = self.comparison.as_deref()
+            && let Some(divergence) = comparison.run.shared.divergence
         {
             self.seek(Seek::Time(divergence.at));
             return;
@@ -66,7 +66,7 @@ impl Lab {
         }
 
         // On the overview, the target of the next fault replaces a missing selection.
-        if !self.details
+        if !self.shows_detail_panes
             && self.shown_target() == Selection::Nothing
             && let Some(node) = self.target_node()
         {
@@ -78,8 +78,8 @@ impl Lab {
                 self.seek(Seek::Record(id));
             }
             Selection::Nothing => {
-                let first_node = self.scene.nodes.first().map(|node| node.address);
-                self.aim =
+                let first_node = self.snapshot.nodes.first().map(|node| node.address);
+                self.selection =
                     self.leader().or(first_node).map_or(Selection::Nothing, Selection::Member);
             }
             _ if self.focus == Pane::Inspector => self.zoomed = !self.zoomed,
@@ -89,17 +89,17 @@ impl Lab {
 
     fn open_inspector(&mut self) {
         // From the overview, the inspector takes the whole screen.
-        let is_from_overview = !self.details;
+        let is_from_overview = !self.shows_detail_panes;
         self.is_inspecting = is_from_overview;
         self.zoomed |= is_from_overview;
 
-        self.details = true;
+        self.shows_detail_panes = true;
         self.focus = Pane::Inspector;
         self.scroll = 0;
     }
 
     pub(crate) fn toggle_details(&mut self) {
-        self.details = !self.details;
+        self.shows_detail_panes = !self.shows_detail_panes;
         self.zoomed = false;
         self.is_inspecting = false;
         self.focus = Pane::Grid;
@@ -109,7 +109,7 @@ impl Lab {
     /// Shows the panes, and moves the focus `by` places on.
     pub(crate) fn focus_pane(&mut self, by: usize) {
         let current = Pane::ALL.iter().position(|pane| *pane == self.focus).unwrap_or(0);
-        self.details = true;
+        self.shows_detail_panes = true;
         self.focus = Pane::ALL[(current + by) % Pane::ALL.len()];
         self.scroll = 0;
     }

@@ -8,8 +8,6 @@
 //! the user is not waiting for the result of a fault.
 
 use super::auto_speed::RecommendedSpeed;
-#[doc(hidden)]
-pub use crate::compat::types::tui_lab_playback_speed::*;
 use crate::sim::Span;
 
 /// A speed at which `simulated` units of virtual time pass in `real` units of wall-clock time.
@@ -233,13 +231,8 @@ impl PlaybackSpeed {
     }
 
     /// Returns whether the speed is fixed rather than automatic.
-    pub const fn is_by_hand(&self) -> bool {
+    pub const fn is_fixed(&self) -> bool {
         self.auto_base.is_none()
-    }
-
-    /// A plain name for `is_by_hand`.
-    pub(crate) const fn is_fixed(&self) -> bool {
-        self.is_by_hand()
     }
 
     /// Chooses the next faster speed; returns whether there is one.
@@ -310,7 +303,7 @@ impl PlaybackSpeed {
     }
 
     /// Formats the speed: `1/10 of real time`, `full speed, 212 times real time`.
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         let shows_measured = self.behind && self.measured > 0 && !self.is_in_shot;
         if shows_measured {
             return self.measured_words();
@@ -361,9 +354,9 @@ mod tests {
     fn speeds_end_at_both_ends() {
         let mut pace = PlaybackSpeed::default();
         while pace.slower() {}
-        assert_eq!(pace.words(), "1/100 of real time");
+        assert_eq!(pace.describe(), "1/100 of real time");
         while pace.faster() {}
-        assert_eq!(pace.words(), "full speed");
+        assert_eq!(pace.describe(), "full speed");
     }
 
     #[test]
@@ -371,19 +364,19 @@ mod tests {
         let mut pace = PlaybackSpeed::default();
         while pace.faster() {}
         pace.made(Span::secs(5), 100_000, true);
-        assert_eq!(pace.words(), "full speed, 50 times real time");
+        assert_eq!(pace.describe(), "full speed, 50 times real time");
     }
 
     #[test]
     fn manual_speed_overrides_automatic_speed() {
         let mut pace = PlaybackSpeed::default();
         pace.follow(RecommendedSpeed::Slow("a fault"));
-        assert_eq!(pace.words(), "slowed for a fault");
+        assert_eq!(pace.describe(), "slowed for a fault");
         pace.follow(RecommendedSpeed::Steady);
-        assert_eq!(pace.words(), "1/10 of real time");
+        assert_eq!(pace.describe(), "1/10 of real time");
         pace.faster();
         pace.follow(RecommendedSpeed::Slow("a fault"));
-        assert_eq!(pace.words(), "1/5 of real time");
+        assert_eq!(pace.describe(), "1/5 of real time");
     }
 
     #[test]

@@ -38,17 +38,17 @@ pub(crate) struct Questions {
 /// An error or failure whose causes a page shows.
 #[derive(Clone, Debug)]
 pub(crate) struct Question {
-    pub asked: Finding,
-    /// The findings that are analysed together with `asked`. A failed request, for example, is
+    pub finding: Finding,
+    /// The findings that are analysed together with `finding`. A failed request, for example, is
     /// usually one of many with the same cause.
     pub episode: Episode,
 }
 
 impl Question {
-    /// Asks about the whole episode that `asked` is part of.
+    /// Asks about the whole episode that `finding` is part of.
     fn about_episode(asked: &Finding, episodes: &[Episode]) -> Question {
-        match episodes.iter().find(|episode| episode.holds(asked)) {
-            Some(episode) => Question { asked: asked.clone(), episode: episode.clone() },
+        match episodes.iter().find(|episode| episode.contains(asked)) {
+            Some(episode) => Question { finding: asked.clone(), episode: episode.clone() },
             None => Question::about_only(asked),
         }
     }
@@ -57,7 +57,7 @@ impl Question {
     /// only the findings of the same property.
     fn about_headline(asked: &Finding, episodes: &[Episode]) -> Question {
         let mut question = Question::about_only(asked);
-        if let Some(episode) = episodes.iter().find(|episode| episode.holds(asked)) {
+        if let Some(episode) = episodes.iter().find(|episode| episode.contains(asked)) {
             let members = std::iter::once(&episode.finding).chain(&episode.also);
             let alike = members.filter(|other| *other != asked && other.property == asked.property);
             question.episode.also = alike.cloned().collect();
@@ -67,7 +67,7 @@ impl Question {
 
     fn about_only(asked: &Finding) -> Question {
         let episode = Episode { finding: asked.clone(), also: Vec::new(), faults: [].into() };
-        Question { asked: asked.clone(), episode }
+        Question { finding: asked.clone(), episode }
     }
 }
 
@@ -139,7 +139,7 @@ impl Questions {
     }
 
     fn has_page_for(&self, finding: &Finding) -> bool {
-        self.causes.iter().any(|question| question.episode.holds(finding))
+        self.causes.iter().any(|question| question.episode.contains(finding))
     }
 
     fn add_subject_page(&mut self, finding: &Finding, subject: &Subject, episodes: &[Episode]) {
@@ -182,9 +182,9 @@ impl Questions {
             return self.causes.get(self.page - recap_pages);
         };
         let about_subject = &self.causes[..self.subject_cause_count];
-        let stated = about_subject.iter().filter(|question| recap.states(&question.asked));
+        let stated = about_subject.iter().filter(|question| recap.states(&question.finding));
         // A mere deviation is chosen only if there is nothing worse.
-        stated.min_by_key(|question| question.asked.grade == Severity::Deviation)
+        stated.min_by_key(|question| question.finding.grade == Severity::Deviation)
     }
 }
 
@@ -218,7 +218,7 @@ impl Lab {
     /// Returns whether the open page stays empty until its reruns are done. With several faults,
     /// the trace alone may suggest one that the first page has just ruled out.
     pub(crate) fn is_cause_withheld(&self) -> bool {
-        self.why.questions.page > 0 && self.faults.len() > 1 && self.is_analysing()
+        self.why.questions.page > 0 && self.faults.len() > 1 && self.analysis.is_some()
     }
 
     /// Lists the sentences of the open page that can be selected.

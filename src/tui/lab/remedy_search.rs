@@ -8,8 +8,6 @@ use super::explained::Jump;
 use crate::causes::counterfactual::confirm_remedy::Fix;
 use crate::causes::counterfactual::remedy_search::Outcome;
 use crate::causes::{Chain, FailureProbability, Progress, Remedies};
-#[doc(hidden)]
-pub use crate::compat::types::tui_lab_remedy_search::*;
 use crate::english;
 use crate::lab::{Change, Scenario, Session};
 use crate::oracles::{Finding, Severity};
@@ -22,15 +20,15 @@ pub struct RemedySearch {
     pub finding: Finding,
     /// Descriptions of latent weaknesses that existed before the fault was injected. Filled in once
     /// the reruns have finished.
-    pub dormant: Vec<String>,
+    pub latent_conditions: Vec<String>,
     /// Sentences describing the changes that would have helped. Filled in once the reruns have
     /// finished.
-    pub said: Vec<String>,
+    pub summary: Vec<String>,
     /// The change to the scenario that best prevented the failure, if any helped.
     pub best: Option<Change>,
     /// A description of the failure's probability over time, and the time of its steepest rise.
     /// `None` until computed.
-    pub odds: Option<(String, Option<Instant>)>,
+    pub failure_probability: Option<(String, Option<Instant>)>,
     /// Reruns with other random seeds that estimate the failure's probability over time. `None`
     /// until they start.
     probability: Option<FailureProbability>,
@@ -56,11 +54,11 @@ impl RemedySearch {
         }
         Some(RemedySearch {
             finding: chain.finding.clone(),
-            dormant: Vec::new(),
-            said: Vec::new(),
+            latent_conditions: Vec::new(),
+            summary: Vec::new(),
             best: None,
             is_partial: false,
-            odds: None,
+            failure_probability: None,
             probability: None,
             paused: false,
             jumped: None,
@@ -80,18 +78,13 @@ impl RemedySearch {
     }
 
     /// Returns whether all candidate fixes have been tested.
-    pub fn is_known(&self) -> bool {
+    pub fn has_tested_all_fixes(&self) -> bool {
         self.progress().is_complete()
-    }
-
-    /// A plain name for `is_known`.
-    pub(crate) fn has_tested_all_fixes(&self) -> bool {
-        self.is_known()
     }
 
     /// Returns the time at which the failure's probability rose most steeply, once that is known.
     pub(crate) fn turning_point(&self) -> Option<Instant> {
-        let (_, turning_point) = self.odds.as_ref()?;
+        let (_, turning_point) = self.failure_probability.as_ref()?;
         *turning_point
     }
 
@@ -108,7 +101,7 @@ impl RemedySearch {
     /// Returns whether all candidate fixes have been tested, and the estimate of the failure's
     /// probability is complete or paused.
     pub fn is_done(&self) -> bool {
-        self.has_tested_all_fixes() && (self.odds.is_some() || self.paused)
+        self.has_tested_all_fixes() && (self.failure_probability.is_some() || self.paused)
     }
 
     /// Pauses or resumes the reruns that estimate the failure's probability over time.
@@ -127,7 +120,7 @@ impl RemedySearch {
 
         let Some(chain) = chains.iter().find(|chain| explains(chain, &self.finding)) else {
             // Without an explanation there is nothing to estimate, so mark the estimate as done.
-            self.odds.get_or_insert_default();
+            self.failure_probability.get_or_insert_default();
             return true;
         };
         // The second phase has not begun, so the results of the first are not recorded yet.
@@ -140,7 +133,8 @@ impl RemedySearch {
         if !probability.work(events_max).is_complete() {
             return false;
         }
-        self.odds = Some((probability.tell(session, chain), probability.moment()));
+        self.failure_probability =
+            Some((probability.describe(session, chain), probability.moment()));
         true
     }
 
@@ -150,16 +144,16 @@ impl RemedySearch {
         let remedies = candidates.of(chain);
 
         let fixes = candidates.fixes(chain);
-        self.said = fixes.iter().map(|fix| describe_fix(fix, candidates.scenario())).collect();
+        self.summary = fixes.iter().map(|fix| describe_fix(fix, candidates.scenario())).collect();
         if fixes.is_empty()
             && let Some(change) = candidates.unconfirmed(chain).first()
         {
-            self.said.push(format!(
+            self.summary.push(format!(
                 "Fix: {change} prevents it in a rerun with the same seed. Few other seeds \
                  have the violation."
             ));
         }
-        self.dormant = candidates.dormant(chain, &remedies);
+        self.latent_conditions = candidates.dormant(chain, &remedies);
 
         // Take the first change that is safe and confirmed, and prevents or reduces the failure.
         let best = remedies.iter().find(|remedy| remedy.is_apt && remedy.outcome <= Outcome::Less);

@@ -126,7 +126,7 @@ impl Lab {
     /// Returns whether the key for healing repairs an incident. The user's own faults come first.
     pub(crate) fn heals_by_repair(&self) -> bool {
         let mut active = self.faults.iter().filter(|(_, status)| *status != FaultStatus::Healed);
-        let has_user_fault = active.any(|(fault, _)| fault.origin == Origin::Hand);
+        let has_user_fault = active.any(|(fault, _)| fault.origin == Origin::User);
         self.repairable_incident().is_some() && !has_user_fault
     }
 
@@ -169,7 +169,7 @@ impl Lab {
 
         let mut lab = Lab::new(session, self.name.clone());
         lab.restart_as(self);
-        lab.aim = self.selection();
+        lab.selection = self.selection;
         lab.show_as_incident(old_player.incident);
         let player = lab.incident.shown_mut()?;
         player.repairs = Some(repairs);

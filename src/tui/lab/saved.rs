@@ -18,11 +18,11 @@ impl Lab {
             return false;
         }
         let command_count = self.session.commands().len();
-        let has_new_commands = command_count > self.kept;
+        let has_new_commands = command_count > self.saved_commands;
         // In manual mode, delivering a message is a simulation step but not a command.
         let has_new_deliveries = command_count > 0
             && self.session.director().is_some_and(|director| director.is_manual)
-            && self.session.frontier().moves > self.saved_steps;
+            && self.session.frontier().steps > self.saved_steps;
         // A solution takes time to show its effect, so it may be new although its commands are not.
         let has_new_solution = !self.has_saved_solution && is_solved(&self.session);
         has_new_commands || has_new_deliveries || has_new_solution
@@ -43,21 +43,21 @@ impl Lab {
 
     pub(in crate::tui) fn mark_saved(&mut self) {
         self.lineage.was_saved = true;
-        self.kept = self.session.commands().len();
-        self.saved_steps = self.session.frontier().moves;
+        self.saved_commands = self.session.commands().len();
+        self.saved_steps = self.session.frontier().steps;
         self.has_saved_solution = is_solved(&self.session);
     }
 
     /// Returns the commands that are saved, to compare with those of another branch.
     pub(super) fn saved_commands(&self) -> Vec<(Instant, RunCommand)> {
-        self.session.commands().iter().take(self.kept).cloned().collect()
+        self.session.commands().iter().take(self.saved_commands).cloned().collect()
     }
 
     /// Counts as saved only what the current branch has in common with the `saved` commands.
     pub(super) fn limit_saved_to_common_prefix(&mut self, saved: &[(Instant, RunCommand)]) {
         let pairs = saved.iter().zip(self.session.commands());
-        self.kept = pairs.take_while(|(old, current)| old == current).count();
-        if self.kept < saved.len() {
+        self.saved_commands = pairs.take_while(|(old, current)| old == current).count();
+        if self.saved_commands < saved.len() {
             self.saved_steps = 0;
         }
     }

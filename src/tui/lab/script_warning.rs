@@ -22,7 +22,7 @@ impl Lab {
     /// Names a timeout that a script fires after a fault, if the protocol's timers were changed.
     fn forced_timeout(&self) -> Option<String> {
         let Change::Setting(text) = self.compared.change.as_ref()? else { return None };
-        let other_scenario = self.comparison()?.session().scenario();
+        let other_scenario = self.comparison.as_deref()?.session().scenario();
         let mut settings = overrides::settings(text).flat_map(overrides::parts);
         let sets_duration = settings.any(|(_, value)| parse_range(value.trim_matches('"')).is_ok());
         // A timer has changed only if a duration was set, and it is a setting of the protocol.
@@ -46,7 +46,7 @@ impl Lab {
     /// Names the first line of a script that acts in this run, but not in the changed one.
     fn failed_line(&self) -> Option<String> {
         self.compared.change.as_ref()?;
-        let other_run = self.comparison()?.session();
+        let other_run = self.comparison.as_deref()?.session();
         let director = other_run.director()?;
 
         // While messages are in flight, a line that waits for one may yet act. Until then, count

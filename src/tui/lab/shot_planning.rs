@@ -61,8 +61,8 @@ impl Lab {
     fn extend_forecast(&mut self, out_of_time: &mut dyn FnMut() -> bool) -> bool {
         let now = self.session.clock();
         let horizon = now + self.forecast_period();
-        let steps_ahead = STEPS_AHEAD + STEPS_AHEAD_PER_NODE * self.scene.nodes.len() as u64;
-        let steps_max = self.session.position().moves + steps_ahead;
+        let steps_ahead = STEPS_AHEAD + STEPS_AHEAD_PER_NODE * self.snapshot.nodes.len() as u64;
+        let steps_max = self.session.position().steps + steps_ahead;
 
         let follower = &mut self.pacing.follower;
         if follower.forecast.as_ref().is_some_and(|forecast| forecast.end() < now) {
@@ -97,7 +97,7 @@ impl Lab {
         let involved = self.involved_nodes();
         let newest_target = involved.first().copied();
         let mut topic =
-            self.session.diagram(&self.scene, newest_target).and_then(|diagram| diagram.topic);
+            self.session.diagram(&self.snapshot, newest_target).and_then(|diagram| diagram.topic);
         let is_topic_unsafe = topic.is_some_and(|topic| self.is_member_unsafe(topic));
         // In a membership protocol, a new fault moves the topic to its target, unless the current
         // topic is a member that was wrongly declared dead.

@@ -1,8 +1,6 @@
 //! The status line: one sentence about the latest significant event.
 
 use super::Lab;
-#[doc(hidden)]
-pub use crate::compat::types::tui_lab_status_line::*;
 use crate::faults;
 use crate::lab::text::trace_record::{Tense, describe_toggle};
 use crate::lab::{Kind, Milestone, MilestoneEvent};
@@ -16,19 +14,19 @@ use crate::tui::widgets::theme::StyleRole;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StatusLine {
     /// The text style.
-    pub ink: StyleRole,
+    pub style: StyleRole,
     pub text: String,
 }
 
 impl Default for StatusLine {
     fn default() -> StatusLine {
-        StatusLine { ink: StyleRole::Text, text: String::new() }
+        StatusLine { style: StyleRole::Text, text: String::new() }
     }
 }
 
 impl StatusLine {
-    const fn styled(ink: StyleRole, text: String) -> StatusLine {
-        StatusLine { ink, text }
+    const fn styled(style: StyleRole, text: String) -> StatusLine {
+        StatusLine { style, text }
     }
 }
 
@@ -37,7 +35,7 @@ pub fn newest(lab: &Lab) -> StatusLine {
     let Some(milestone) = newest_milestone(lab) else {
         let description = match lab.session.custom_protocol() {
             Some(custom) => custom.description(),
-            None => lab.session.scenario().protocol.entry().ordinary,
+            None => lab.session.scenario().protocol.entry().introduction,
         };
         return StatusLine::styled(StyleRole::Text, description.to_owned());
     };
@@ -50,20 +48,20 @@ pub fn newest(lab: &Lab) -> StatusLine {
     } else {
         " Press 1-9 to inject a fault.".to_owned()
     };
-    StatusLine::styled(event.ink, format!("{} {}{hint}", milestone.at, event.text))
+    StatusLine::styled(event.style, format!("{} {}{hint}", milestone.at, event.text))
 }
 
 /// Finds the latest notable event (milestone) other than a routine commit. An injected fault takes
 /// precedence over the state change or error that it causes at the same instant.
 fn newest_milestone(lab: &Lab) -> Option<&Milestone> {
-    let position = lab.session.position().moves;
+    let position = lab.session.position().steps;
     let mut notable =
-        lab.session.milestones().rev().skip_while(|milestone| milestone.moves > position).filter(
+        lab.session.milestones().rev().skip_while(|milestone| milestone.steps > position).filter(
             |milestone| milestone.kind() != Kind::Commit && !milestone.is_mislabelled(&lab.session),
         );
 
     let newest = notable.next()?;
-    if !matches!(newest.kind(), Kind::Life | Kind::Error) {
+    if !matches!(newest.kind(), Kind::ProcessState | Kind::Error) {
         return Some(newest);
     }
     let mut simultaneous = notable.take_while(|milestone| milestone.at == newest.at);
@@ -72,22 +70,22 @@ fn newest_milestone(lab: &Lab) -> Option<&Milestone> {
 }
 
 fn describe_milestone(lab: &Lab, milestone: &Milestone) -> StatusLine {
-    let (style, text) = match &milestone.what {
-        MilestoneEvent::Leads { who, role: Role::Leader, word, epoch } => {
-            (StyleRole::Leader, format!("{who} is elected leader for {word} {epoch}."))
+    let (style, text) = match &milestone.event {
+        MilestoneEvent::Elected { leader, role: Role::Leader, epoch_name, epoch } => {
+            (StyleRole::Leader, format!("{leader} is elected leader for {epoch_name} {epoch}."))
         }
-        MilestoneEvent::Leads { who, role, word, epoch } => {
-            let role = lab.session.scenario().protocol.entry().words.role(*role);
-            (StyleRole::Leader, format!("{who} is the {role} of {word} {epoch}."))
+        MilestoneEvent::Elected { leader, role, epoch_name, epoch } => {
+            let role = lab.session.scenario().protocol.entry().terminology.role(*role);
+            (StyleRole::Leader, format!("{leader} is the {role} of {epoch_name} {epoch}."))
         }
-        MilestoneEvent::Suspects(who, about) => (
+        MilestoneEvent::Suspects(leader, about) => (
             StyleRole::Error,
-            format!("{who} timed out waiting for {about} and suspects that it has failed."),
+            format!("{leader} timed out waiting for {about} and suspects that it has failed."),
         ),
-        MilestoneEvent::Judged { monitor, node, healthy: true, by } => {
+        MilestoneEvent::HealthChanged { monitor, node, healthy: true, by } => {
             (StyleRole::Healthy, format!("{monitor} reports {node} healthy again ({by})."))
         }
-        MilestoneEvent::Judged { monitor, node, healthy: false, by } => {
+        MilestoneEvent::HealthChanged { monitor, node, healthy: false, by } => {
             (StyleRole::Candidate, format!("{monitor} reports {node} unhealthy ({by})."))
         }
         MilestoneEvent::Gray { is, .. } => {
@@ -101,10 +99,10 @@ fn describe_milestone(lab: &Lab, milestone: &Milestone) -> StatusLine {
         MilestoneEvent::Switched(name, on) => {
             (StyleRole::Accent, format!("{}.", describe_toggle(name, *on, Tense::Present)))
         }
-        MilestoneEvent::Life(who, process_state) => match process_state {
-            ProcessState::Up => (StyleRole::Healthy, format!("{who} is running again.")),
-            ProcessState::Paused => (StyleRole::Active, format!("{who} is paused.")),
-            ProcessState::Down => (StyleRole::Active, format!("{who} has crashed.")),
+        MilestoneEvent::StateChanged(leader, process_state) => match process_state {
+            ProcessState::Up => (StyleRole::Healthy, format!("{leader} is running again.")),
+            ProcessState::Paused => (StyleRole::Active, format!("{leader} is paused.")),
+            ProcessState::Down => (StyleRole::Active, format!("{leader} has crashed.")),
         },
         MilestoneEvent::Decided(slot) => (StyleRole::Text, format!("Slot {slot} is committed.")),
         MilestoneEvent::Found(property, grade, subject) => {

@@ -61,7 +61,7 @@ impl Lab {
         if self.has_reached_goal()
             && let Some(finding) = &subject.finding
             && findings.last().is_none_or(|last| last.event < finding.event)
-            && self.scene.now <= finding.at + self.session.usual_message_delay()
+            && self.snapshot.now <= finding.at + self.session.usual_message_delay()
         {
             findings.push(finding);
         }

@@ -32,7 +32,7 @@ impl Lab {
     /// Returns whether the step keys skip routine events. They do not in the views that list every
     /// event, nor in a lesson, whose text counts on single steps.
     pub(crate) fn skips_routine(&self) -> bool {
-        !self.details && !self.shows_sequence_diagram() && !self.is_in_exercise()
+        !self.shows_detail_panes && !self.shows_sequence_diagram() && !self.is_in_exercise()
     }
 
     /// Steps forward. Returns a message for the user if there was nothing to step to.
@@ -73,14 +73,14 @@ impl Lab {
 
     /// Pauses at the previous event that matters. Returns `false` if there is none within reach.
     pub(crate) fn previous_key_event(&mut self) -> bool {
-        let start = self.session.position().moves;
+        let start = self.session.position().steps;
         // The newest such event may belong to the current step, so look a second time.
         for _ in 0..2 {
             let Some(record) = key_events::newest(&self.session, SEARCH_STEPS_MAX) else { break };
             let id = record.id;
             self.seek(Seek::Record(id));
             self.event = Some(id);
-            if self.session.position().moves < start {
+            if self.session.position().steps < start {
                 return true;
             }
             self.backwards();

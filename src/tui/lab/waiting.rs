@@ -97,13 +97,14 @@ struct Upcoming {
 
 /// Returns the time by which the latest change has shown its effect, and a timed fault has ended.
 fn verdict_time(lab: &Lab, changed_at: Instant) -> Instant {
-    let period = if lab.pace.is_usually_real_time() { SLOW_VERDICT_PERIOD } else { VERDICT_PERIOD };
+    let period =
+        if lab.speed.is_usually_real_time() { SLOW_VERDICT_PERIOD } else { VERDICT_PERIOD };
     let mut verdict_at = changed_at + period;
 
     for timed in lab.session.journal() {
         if let Input::Inject(_, plan) = &timed.input
-            && timed.at <= lab.scene.now
-            && let Some(duration) = plan.holds_for
+            && timed.at <= lab.snapshot.now
+            && let Some(duration) = plan.duration
         {
             verdict_at = verdict_at.max(timed.at + duration + CATCH_UP);
         }
@@ -117,7 +118,7 @@ fn verdict_time(lab: &Lab, changed_at: Instant) -> Instant {
 
     // While the outcome is open, keep waiting, but for no longer than `RECOVERY_MAX`.
     let recovery_deadline = changed_at + RECOVERY_MAX;
-    if lab.scene.now < recovery_deadline && is_outcome_open(lab) {
+    if lab.snapshot.now < recovery_deadline && is_outcome_open(lab) {
         verdict_at = verdict_at.max(recovery_deadline);
     }
     verdict_at
@@ -126,7 +127,7 @@ fn verdict_time(lab: &Lab, changed_at: Instant) -> Instant {
 /// Returns whether the run is still recovering, or its fault has yet to show an effect.
 fn is_outcome_open(lab: &Lab) -> bool {
     matches!(
-        Assessment::with_scene(&lab.session, &lab.scene).state,
+        Assessment::with_scene(&lab.session, &lab.snapshot).state,
         State::Recovering(_)
             | State::Lagging(_)
             | State::Injected
@@ -137,7 +138,7 @@ fn is_outcome_open(lab: &Lab) -> bool {
 
 /// Returns whether no message is in flight, and the last one has been seen to arrive.
 fn is_silent(lab: &Lab) -> bool {
-    if !lab.scene.flights.is_empty() {
+    if !lab.snapshot.flights.is_empty() {
         return false;
     }
     let mut records = lab.session.newest_records().take(SEARCH_MAX);
@@ -145,8 +146,8 @@ fn is_silent(lab: &Lab) -> bool {
     let Some(last_send) = last_send else { return true };
 
     // Measure in real time, since a message stays on the screen for at least `CROSSING_US`.
-    let clock = lab.pacing.playback.clock(lab.scene.now, lab.glow());
-    let elapsed_us = clock.real_us(lab.scene.now) - clock.real_us(last_send.at);
+    let clock = lab.pacing.playback.clock(lab.snapshot.now, lab.glow());
+    let elapsed_us = clock.real_us(lab.snapshot.now) - clock.real_us(last_send.at);
     elapsed_us > 2 * CROSSING_US as i64
 }
 
@@ -173,7 +174,7 @@ impl Lab {
         self.pacing.wait.first_unchecked = next_record;
 
         let verdict_at = verdict_time(self, self.pacing.wait.change?);
-        if verdict_at <= self.scene.now {
+        if verdict_at <= self.snapshot.now {
             self.pacing.wait = Wait::starting_at(next_record);
             return None;
         }
@@ -185,7 +186,7 @@ impl Lab {
         let wait = &self.pacing.wait;
         let mut unchecked =
             self.past_milestones().take_while(|milestone| milestone.record >= wait.first_unchecked);
-        let change = unchecked.find(|milestone| match milestone.what {
+        let change = unchecked.find(|milestone| match milestone.event {
             MilestoneEvent::Injected(_) => true,
             // A timed fault that ends by itself is part of the current wait, and no new change.
             MilestoneEvent::Healed(_) => wait.change.is_none() || self.is_input_at(milestone.at),
@@ -197,9 +198,10 @@ impl Lab {
     /// Adds a tick to the wait, and returns what the user waits for.
     fn advance_wait(&mut self, real_us: u64) -> Upcoming {
         let verdict = self.awaited_verdict();
-        let input = self.session.next_input().map(|next| next.at).filter(|at| *at > self.scene.now);
+        let input =
+            self.session.next_input().map(|next| next.at).filter(|at| *at > self.snapshot.now);
         let stop = earlier_of(input, self.limits.end);
-        let awaited = if self.pace.is_fixed() { None } else { earlier_of(verdict, stop) };
+        let awaited = if self.speed.is_fixed() { None } else { earlier_of(verdict, stop) };
 
         let wait = &mut self.pacing.wait;
         if awaited.is_some() {
@@ -213,7 +215,7 @@ impl Lab {
 
     /// Returns the stride to a planned time. A speed that the user has set overrides all plans.
     fn stride(&self, target: Option<Instant>, upcoming: Upcoming) -> Stride {
-        if self.pace.is_fixed() {
+        if self.speed.is_fixed() {
             Stride::default()
         } else {
             Stride { target, limit: upcoming.input }
@@ -245,7 +247,7 @@ impl Lab {
         };
 
         let is_hurrying = deadline_us.is_some();
-        if !is_hurrying && played_us <= budget.cutoff && !self.pace.is_fixed_above_real_time() {
+        if !is_hurrying && played_us <= budget.cutoff && !self.speed.is_fixed_above_real_time() {
             let is_waiting = upcoming.awaited.is_some();
             let left_us = is_waiting.then_some(budget.planning_end.saturating_sub(played_us));
             let limits = Limits { before: upcoming.stop, left_us };
@@ -279,20 +281,20 @@ impl Lab {
         // The first tick that hurries fixes the deadline.
         let deadline_us = *wait.deadline_us.get_or_insert(latest_us.min(wait.played_us + HURRY_US));
         let left_us = deadline_us.saturating_sub(wait.played_us);
-        self.pace.catch_up(at.since(self.scene.now), left_us);
+        self.speed.catch_up(at.since(self.snapshot.now), left_us);
     }
 
     /// Sets the automatic speed for when no shot is playing. Hurries while the network is silent,
     /// and otherwise plays slowly for the first `SLOW_START_US` of a wait.
     fn pace_without_topic(&mut self, played_us: u64) {
         match auto_speed::read(self) {
-            RecommendedSpeed::Steady if is_silent(self) && !self.pace.is_usually_real_time() => {
-                self.pace.follow(RecommendedSpeed::Hurry);
+            RecommendedSpeed::Steady if is_silent(self) && !self.speed.is_usually_real_time() => {
+                self.speed.follow(RecommendedSpeed::Hurry);
             }
             RecommendedSpeed::Steady if played_us <= SLOW_START_US => {
-                self.pace.rest(self.session.scenario().network.longest_latency());
+                self.speed.rest(self.session.scenario().network.longest_latency());
             }
-            recommended => self.pace.follow(recommended),
+            recommended => self.speed.follow(recommended),
         }
     }
 

@@ -71,7 +71,7 @@ fn authored_caption(lab: &Lab, director: &Director) -> Option<String> {
         .filter(|caption| !caption.is_empty())
         .join(" ");
     // The captions describe the run that their author saw, and may be false of any other.
-    if text.is_empty() || !lab.session().is_as_scripted(&lab.scene) {
+    if text.is_empty() || !lab.session().is_as_scripted(&lab.snapshot) {
         return None;
     }
     Some(text)

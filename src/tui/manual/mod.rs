@@ -134,10 +134,10 @@ fn draw_body(
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) {
-    let state_table = lab.session().own_state(&lab.scene, Some(caption::acting_member(lab)));
+    let state_table = lab.session().own_state(&lab.snapshot, Some(caption::acting_member(lab)));
     let sequence_diagram = chart::Messages::read(lab);
     let diagram_width = |lifeline_spacing| sequence_diagram.width(lifeline_spacing);
-    let body = Body::arrange(state_table.as_ref(), lab.scene.nodes.len(), diagram_width, area);
+    let body = Body::arrange(state_table.as_ref(), lab.snapshot.nodes.len(), diagram_width, area);
 
     if lab.manual.shows_stage {
         draw_stage(lab, cluster, body.picture, canvas.buf, drawn);

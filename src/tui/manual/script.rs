@@ -125,7 +125,7 @@ fn fault_lines(session: &Session) -> Vec<Line> {
                 let text = Sentence::Heal(id).to_string();
                 lines.push(Line { record, style: StyleRole::Text, text });
             }
-        } else if fault.origin == Origin::Hand && !session.is_scripted(id) {
+        } else if fault.origin == Origin::User && !session.is_scripted(id) {
             // The user injected this fault, and no line of the script already shows it.
             let text = format!("inject {id}: {}{}", fault_name(&fault.spec), targets(session, id));
             lines.push(Line { record, style: StyleRole::Active, text });

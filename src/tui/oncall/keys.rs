@@ -180,7 +180,7 @@ impl OnCall {
         self.history.merge(saved);
 
         if let Some(progress) = self.history.record(&debrief) {
-            let save = &context.options.keep;
+            let save = &context.options.save_progress;
             if let Err(error) = save(PROGRESS_NAME, &progress) {
                 requests.push(Request::Notify(error));
             }

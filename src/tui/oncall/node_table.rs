@@ -136,7 +136,7 @@ pub(super) fn cells(telemetry: &Telemetry, node: Node) -> Vec<Cell> {
 /// Names a Raft role. A node in the pre-vote phase is shown as a candidate.
 fn role(role: Role) -> String {
     let shown = if role == Role::PreCandidate { Role::Candidate } else { role };
-    shown.word().to_owned()
+    shown.name().to_owned()
 }
 
 fn restarts(times: &[Instant], now: Instant) -> String {

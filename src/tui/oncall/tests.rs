@@ -109,7 +109,7 @@ fn check_screens(number: u32) {
             frame(state, size);
         }
         let buttons = touch_buttons::of(state);
-        assert!(buttons.iter().all(|it| touch_buttons::Button::pressed(&it.key).is_some()));
+        assert!(buttons.iter().all(|it| touch_buttons::Button::parse_key(&it.key).is_some()));
     };
     let mut always: Vec<&str> = system.nodes().map(|node| system.name(node)).collect();
     always.extend(Class::ALL.map(Class::title));

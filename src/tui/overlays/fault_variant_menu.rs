@@ -283,7 +283,8 @@ fn node_rows(drawn: &Drawn, area: Rect) -> Rect {
 
 /// Clears the `strip` for the menu, and dims all other rows but those of the nodes.
 fn draw_backdrop(theme: &Theme, nodes: Rect, strip: Rect, area: Rect, buf: &mut Buffer) {
-    let muted = Style::reset().patch(theme.ink(StyleRole::Text)).patch(theme.ink(StyleRole::Muted));
+    let muted =
+        Style::reset().patch(theme.style(StyleRole::Text)).patch(theme.style(StyleRole::Muted));
     for row in area.rows().filter(|row| !row.intersects(nodes)) {
         buf.set_style(row, muted.remove_modifier(Modifier::BOLD).add_modifier(Modifier::DIM));
     }
@@ -306,7 +307,7 @@ fn border(
         format!(" Inject which fault? {target}"),
         " Inject which fault? ".to_owned(),
     ];
-    let style = context.theme.ink(StyleRole::Active);
+    let style = context.theme.style(StyleRole::Active);
     let question =
         Span::styled(first_fit(questions, width), style.add_modifier(Modifier::REVERSED));
 
@@ -324,9 +325,10 @@ fn border(
 
 /// Says where a fault of this class would be injected.
 fn target(context: &Context<'_>, class: &Class) -> String {
-    let has_target = class.variants.iter().any(|variant| variant.takes != [TargetKind::Clients]);
+    let has_target =
+        class.variants.iter().any(|variant| variant.target_kinds != [TargetKind::Clients]);
     match context.lab {
-        Some(lab) if has_target => format!("Target: {}.", lab.target_words(class)),
+        Some(lab) if has_target => format!("Target: {}.", lab.target_label(class)),
         _ => "Target: the clients.".to_owned(),
     }
 }

@@ -77,7 +77,7 @@ impl Layout {
         let width = screen_width.min(WIDTH_MAX).saturating_sub(BORDER_COLUMNS);
         Layout {
             size: context.size,
-            status_line: context.lab.map(|lab| lab.status_line().text.clone()),
+            status_line: context.lab.map(|lab| lab.status_line.text.clone()),
             rows: rows(context, &sections, width.into()),
             has_idle_key: sections
                 .iter()
@@ -88,7 +88,7 @@ impl Layout {
 
     pub fn is_current(&self, context: &Context<'_>) -> bool {
         self.size == context.size
-            && self.status_line.as_ref() == context.lab.map(|lab| &lab.status_line().text)
+            && self.status_line.as_ref() == context.lab.map(|lab| &lab.status_line.text)
     }
 
     /// Returns the maximum scroll offset, in rows.
@@ -287,7 +287,7 @@ fn describe_command(context: &Context<'_>, command: Command, width: usize) -> Ve
     let keys = if bound_keys.is_empty() { "(search)" } else { &bound_keys };
     let is_available = definition.command.unavailable_reason(context).is_none();
     let style = if is_available { StyleRole::Text } else { StyleRole::Muted };
-    labelled(keys, &format!("{}: {}", definition.name, definition.says), style, width)
+    labelled(keys, &format!("{}: {}", definition.name, definition.description), style, width)
 }
 
 /// Returns the help paragraph on how to rebind keys, or `None` if there is no path for a keymap
@@ -316,7 +316,7 @@ mod tests {
         let text: Vec<String> = lines(&state, 200).into_iter().map(|(_, line)| line).collect();
         for entry in ACTIONS {
             let key = state.keymap.key(entry.action);
-            let named = |line: &&String| line.contains(entry.says) && line.contains(&key);
+            let named = |line: &&String| line.contains(entry.description) && line.contains(&key);
             assert!(text.iter().find(named).is_some(), "{}", entry.name);
         }
     }

@@ -16,11 +16,11 @@ pub enum Prompt {
     /// Enter a line of text.
     Text {
         /// What the prompt asks for, such as a time or a seed.
-        ask: Ask,
+        purpose: PromptPurpose,
         /// The text typed so far.
         input: Input,
         /// Error message for the last rejected input.
-        wrong: Option<String>,
+        error: Option<String>,
     },
     /// Choose a branch of the run's history to switch to.
     Branch {
@@ -44,7 +44,7 @@ pub enum Prompt {
 
 /// The value that a text prompt requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ask {
+pub enum PromptPurpose {
     /// A simulated time to seek to.
     Time,
     /// A seed to restart the run with.
@@ -52,20 +52,20 @@ pub enum Ask {
     /// The learner's justification of their answer to a lesson question.
     Reason,
     /// The number of audience votes for each answer.
-    Hands,
+    VoteCounts,
 }
 
-impl Ask {
-    /// A plainer name for `Hands`.
-    pub(crate) const VOTE_COUNTS: Ask = Ask::Hands;
+impl PromptPurpose {
+    /// A plainer name for `VoteCounts`.
+    pub(crate) const VOTE_COUNTS: PromptPurpose = PromptPurpose::VoteCounts;
 
     /// Returns the prompt text.
     pub const fn question(self) -> &'static str {
         match self {
-            Ask::Time => "Go to which simulated time? For example: 12.5s",
-            Ask::Seed => "Restart with which seed? Enter a whole number.",
-            Ask::Hands => "How many votes for each answer? For example: 12 7 3",
-            Ask::Reason => "Why do you think so? Type one line, or press Enter to skip.",
+            PromptPurpose::Time => "Go to which simulated time? For example: 12.5s",
+            PromptPurpose::Seed => "Restart with which seed? Enter a whole number.",
+            PromptPurpose::VoteCounts => "How many votes for each answer? For example: 12 7 3",
+            PromptPurpose::Reason => "Why do you think so? Type one line, or press Enter to skip.",
         }
     }
 }
@@ -80,8 +80,8 @@ pub(crate) struct PromptList {
 
 impl Prompt {
     /// Creates an empty text prompt.
-    pub fn text(ask: Ask) -> Prompt {
-        Prompt::Text { ask, input: Input::default(), wrong: None }
+    pub fn text(ask: PromptPurpose) -> Prompt {
+        Prompt::Text { purpose: ask, input: Input::default(), error: None }
     }
 
     /// Creates a prompt that lists the session's branches.

@@ -104,7 +104,7 @@ impl Palette {
     /// Handles a key press in the palette, and returns what the application should do.
     pub(crate) fn handle_key(&mut self, key: Key) -> PaletteRequest {
         let last = self.found.len().saturating_sub(1);
-        let control = key.held.control;
+        let control = key.modifiers.control;
         match key.code {
             Code::Esc => return PaletteRequest::Close,
             Code::Char('p') if control => self.selected = self.selected.saturating_sub(1),
@@ -199,14 +199,14 @@ impl Item {
 
     /// Returns the title of a built-in lesson, by which it is shown and found.
     pub(super) fn lesson_title(&self, context: &Context<'_>) -> Option<&'static str> {
-        let file = self.file(context).filter(|file| file.room == EntryKind::Lesson)?;
+        let file = self.file(context).filter(|file| file.kind == EntryKind::Lesson)?;
         let (_, source) = LESSONS.iter().find(|(name, _)| *name == file.name)?;
         builtin::field(source, "title")
     }
 
     /// Returns the item's entry if it is a built-in scenario, which is shown by its title.
     pub(super) fn scenario<'a>(&self, context: &Context<'a>) -> Option<&'a HomeEntry> {
-        let file = self.file(context).filter(|file| file.room == EntryKind::Scenario)?;
+        let file = self.file(context).filter(|file| file.kind == EntryKind::Scenario)?;
         builtin::find(&file.name).is_some().then_some(file)
     }
 
@@ -243,7 +243,7 @@ pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
         items.push(Item { key: place.kind.to_owned(), ..item });
     }
     for (index, file) in context.home_entries.iter().enumerate() {
-        if file.room != EntryKind::Replay {
+        if file.kind != EntryKind::Replay {
             items.push(Item::named(Action::Listed(index), searchable_name(file)));
         }
     }
@@ -292,7 +292,7 @@ fn fault_items(context: &Context<'_>) -> Vec<Item> {
 
 /// Returns a file's name. That of a scenario always begins with its protocol.
 fn searchable_name(file: &HomeEntry) -> String {
-    if file.room == EntryKind::Scenario && !file.name.starts_with(file.protocol) {
+    if file.kind == EntryKind::Scenario && !file.name.starts_with(file.protocol) {
         return format!("{} {}", file.protocol, file.name);
     }
     file.name.clone()
@@ -382,7 +382,7 @@ impl Search<'_> {
     fn matches_other_name(&self, item: &Item) -> bool {
         let has_words = |text: &str| contains_words(text, self.query);
         item.term().is_some_and(|term| self.is_exact(term) || term.matches(self.query))
-            || item.scenario(self.context).is_some_and(|scenario| has_words(&scenario.line))
+            || item.scenario(self.context).is_some_and(|scenario| has_words(&scenario.description))
             || item.lesson_title(self.context).is_some_and(has_words)
             || item.former_names().any(has_words)
     }
@@ -446,10 +446,10 @@ mod tests {
     #[test]
     fn a_scenario_is_found_by_its_name_and_by_its_algorithm() {
         let listed = |name: &str, protocol| HomeEntry {
-            room: EntryKind::Scenario,
+            kind: EntryKind::Scenario,
             name: name.to_owned(),
             protocol,
-            line: String::new(),
+            description: String::new(),
         };
         let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
         state.home.listed = Some(vec![listed("leader-crash", "raft"), listed("pbft-s1", "pbft")]);

@@ -97,16 +97,16 @@ fn draw_input(
     drawn: &mut Drawn,
 ) {
     let theme = context.theme;
-    put(buf, inner, 0, ":", theme.ink(StyleRole::Accent));
+    put(buf, inner, 0, ":", theme.style(StyleRole::Accent));
 
     // Leave one column for the cursor after the text.
     let width = usize::from(inner.width) - usize::from(PROMPT_WIDTH) - 1;
     let scroll = palette.input.visual_scroll(width);
     let typed: String = palette.input.value().chars().skip(scroll).collect();
     let line = Rect { x: inner.x + PROMPT_WIDTH, width: inner.width - PROMPT_WIDTH, ..inner };
-    put(buf, line, 0, &typed, theme.ink(StyleRole::Text));
+    put(buf, line, 0, &typed, theme.style(StyleRole::Text));
     if typed.is_empty() {
-        put(buf, line, 0, &clip(placeholder(context), width), theme.ink(StyleRole::Muted));
+        put(buf, line, 0, &clip(placeholder(context), width), theme.style(StyleRole::Muted));
     }
 
     let cursor = palette.input.visual_cursor().saturating_sub(scroll).min(width) as u16;
@@ -153,7 +153,7 @@ fn draw_results(
 ) {
     let theme = context.theme;
     let Some(selected) = palette.found.get(palette.selected) else {
-        put(buf, body, 0, NO_MATCH, theme.ink(StyleRole::Muted));
+        put(buf, body, 0, NO_MATCH, theme.style(StyleRole::Muted));
         return;
     };
 
@@ -165,7 +165,7 @@ fn draw_results(
 
     let (_, below_list) = split_top(body, window.shown as u16);
     let (rule, below_rule) = split_top(below_list, 1);
-    put(buf, rule, 0, &"─".repeat(usize::from(rule.width)), theme.ink(StyleRole::Border));
+    put(buf, rule, 0, &"─".repeat(usize::from(rule.width)), theme.style(StyleRole::Border));
     let scroll_hint = window.hint();
     if !scroll_hint.is_empty() {
         Row::new(theme).say(StyleRole::Muted, format!(" {scroll_hint}")).draw_right(rule, 0, buf);
@@ -183,12 +183,12 @@ fn draw_item(context: &Context<'_>, item: &Item, is_selected: bool, area: Rect, 
     };
     let text = item_line(context, item, area.width);
     let width = usize::from(area.width);
-    put(buf, area, 0, &format!("{:<width$}", clip(&text, width)), context.theme.ink(style));
+    put(buf, area, 0, &format!("{:<width$}", clip(&text, width)), context.theme.style(style));
 }
 
 /// Formats one row of the list: the item's key or kind, its name, and a summary if there is room.
 fn item_line(context: &Context<'_>, item: &Item, width: u16) -> String {
-    let is_lesson = item.file(context).is_some_and(|file| file.room == EntryKind::Lesson);
+    let is_lesson = item.file(context).is_some_and(|file| file.kind == EntryKind::Lesson);
     let kind = match item.action {
         Action::Term(_) => "term",
         Action::Listed(_) if is_lesson => "lesson",
@@ -196,7 +196,7 @@ fn item_line(context: &Context<'_>, item: &Item, width: u16) -> String {
         _ => &item.key,
     };
     if let Some(scenario) = item.scenario(context) {
-        return format!("{kind:<9} {}: {}", scenario.protocol, scenario.line);
+        return format!("{kind:<9} {}: {}", scenario.protocol, scenario.description);
     }
 
     let text = format!("{kind:<9} {}", item.lesson_title(context).unwrap_or(&item.name));
@@ -243,7 +243,7 @@ fn summary(context: &Context<'_>, item: &Item) -> String {
     }
     let summary = match item.action {
         Action::Term(_) => item.term().map_or("", |term| &term.definition),
-        Action::Listed(_) => item.file(context).map_or("", |file| &file.line),
+        Action::Listed(_) => item.file(context).map_or("", |file| &file.description),
         Action::Inject(digit, letter) => {
             let scenario = context.lab.map(|lab| lab.session().scenario());
             action::offered_variant(digit, letter, scenario).map_or("", |variant| variant.summary)
@@ -260,6 +260,6 @@ fn command_summary(context: &Context<'_>, command: Command) -> &'static str {
     let offers = context.offers();
     match offers.iter().find(|offer| offer.commands.contains(&command)) {
         Some(offer) if !command.is_global() => offer.description,
-        _ => command.definition().says,
+        _ => command.definition().description,
     }
 }

@@ -26,12 +26,12 @@ pub(crate) fn draw(context: &Context<'_>, shared: &Shared, area: Rect, buf: &mut
     let height = (notes.len() + rows.len() + 1).min(usize::from(area.height)) as u16;
     let area = Rect { y: area.bottom() - height, height, ..area };
     clear_area(context.theme, area, buf);
-    put(buf, area, 0, &"─".repeat(width), context.theme.ink(StyleRole::Border));
+    put(buf, area, 0, &"─".repeat(width), context.theme.style(StyleRole::Border));
 
     let note_rows = notes.iter().map(|line| (line, StyleRole::Text));
     let token_rows = rows.iter().map(|line| (line, StyleRole::Accent));
     for (row, (line, style)) in (1..).zip(note_rows.chain(token_rows)) {
-        put(buf, area, row, line, context.theme.ink(style));
+        put(buf, area, row, line, context.theme.style(style));
     }
 }
 

@@ -21,7 +21,7 @@ use crate::sim::{Address, EventId, NodeSnapshot, Op, Span};
 use crate::tui::overview::summary::{RunSummary, SHORT as NOTICEABLE_WAIT, request_history};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::{format_over_bound, span};
+use crate::tui::widgets::event_glyphs::{format_duration, format_over_bound};
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -47,7 +47,7 @@ pub(crate) fn clients_and_monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus
 }
 
 pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
-    let clients = (1..=summary.scene().clients).map(Address::Client);
+    let clients = (1..=summary.snapshot().clients).map(Address::Client);
     clients.map(|client| client_status(summary, client)).collect()
 }
 
@@ -92,7 +92,7 @@ fn open_requests_status(summary: &RunSummary<'_>, client: Address) -> Option<Cli
     // time would be misleading.
     let text = match Incident::of(summary.session().scenario()) {
         Some(_) => brief.clone(),
-        None => format!("{brief}, up to {}", span(summary.ago(oldest.called_at))),
+        None => format!("{brief}, up to {}", format_duration(summary.ago(oldest.called_at))),
     };
     Some(ClientStatus { client, style: StyleRole::Text, text, brief })
 }
@@ -173,15 +173,15 @@ pub(super) fn result(summary: &RunSummary<'_>, request: &Operation) -> RequestOu
 fn format_latency(summary: &RunSummary<'_>, latency: Span) -> String {
     match summary.assessment.current.requests.slo {
         Some(slo) if latency > slo => format_over_bound(latency, slo),
-        _ => span(latency),
+        _ => format_duration(latency),
     }
 }
 
 /// Lists each monitor's status, with the nodes that it reports as unhealthy.
 pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
     let alarms = active_alarms(summary);
-    let are_all_up = summary.scene().nodes.iter().all(NodeSnapshot::is_running);
-    let monitors = (1..=summary.scene().monitors).map(Address::Monitor);
+    let are_all_up = summary.snapshot().nodes.iter().all(NodeSnapshot::is_running);
+    let monitors = (1..=summary.snapshot().monitors).map(Address::Monitor);
     monitors.map(|monitor| monitor_status(monitor, &alarms, are_all_up)).collect()
 }
 
@@ -211,13 +211,13 @@ pub(super) type Alarms = BTreeSet<(Address, Address)>;
 /// Replays the monitors' reports up to the present.
 fn active_alarms(summary: &RunSummary<'_>) -> Alarms {
     let mut alarms = Alarms::new();
-    if summary.scene().monitors == 0 {
+    if summary.snapshot().monitors == 0 {
         return alarms;
     }
     let session = summary.session();
     let next_record = session.next_record();
     for milestone in session.milestones().take_while(|milestone| milestone.record < next_record) {
-        if let MilestoneEvent::Judged { monitor, node, healthy, .. } = milestone.what {
+        if let MilestoneEvent::HealthChanged { monitor, node, healthy, .. } = milestone.event {
             if healthy {
                 alarms.remove(&(monitor, node));
             } else {

@@ -65,7 +65,7 @@ impl View for Grid {
 
         // The cluster gets its minimum height first. The list of messages takes only spare rows.
         let mut rows = RowAllocator { remaining };
-        let cluster_height = cluster::min_height(run.scene.nodes.len()).max(2);
+        let cluster_height = cluster::min_height(run.snapshot.nodes.len()).max(2);
         let spare_rows = remaining.height.saturating_sub(cluster_height);
         let messages_area = rows.bottom(spare_rows.min(MESSAGE_ROWS));
         let cluster_area = rows.remaining;
@@ -192,7 +192,7 @@ impl Details<'_> {
         if area.is_empty() {
             return;
         }
-        cells::paint(buf, area, options.ink(StyleRole::Text));
+        cells::paint(buf, area, options.style(StyleRole::Text));
         if pane_layout::too_small(area) {
             return too_small(options.theme, area, buf);
         }
@@ -223,7 +223,7 @@ fn draw_title_bar(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf:
 
     // Show the scenario's title until the user injects a fault, and then the protocol and cluster
     // size. The title describes only the scripted faults, so it would be misleading.
-    let has_user_fault = run.faults.iter().any(|(fault, _)| fault.origin == Origin::Hand);
+    let has_user_fault = run.faults.iter().any(|(fault, _)| fault.origin == Origin::User);
     // `first_fit` picks from these alternatives. The empty one is used if no title fits.
     let mut titles = vec![cluster_title(run), String::new()];
     if !has_user_fault {
@@ -248,7 +248,7 @@ fn playback_status<'a>(session: &Session, options: &ViewOptions<'a>) -> Row<'a> 
     }
     status.add(StyleRole::Text, format!("t = {}  ", instant(session.clock())));
     status.add(StyleRole::Muted, format!("seed {}  ", session.seed()));
-    match (session.in_past(), options.pace.running) {
+    match (session.in_past(), options.playback.running) {
         (true, true) => status.add(StyleRole::Past, " PAST, running "),
         (true, false) => status.add(StyleRole::Past, " PAST "),
         (false, true) => status.add(StyleRole::Healthy, "► running"),

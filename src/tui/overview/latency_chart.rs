@@ -15,7 +15,7 @@ use crate::faults;
 use crate::sim::{Instant, Span};
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::{format_exact, format_over_bound, span};
+use crate::tui::widgets::event_glyphs::{format_duration, format_exact, format_over_bound};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum chart width for showing axis labels, which take up `GUTTER` columns.
@@ -175,7 +175,7 @@ fn bar(
     let value = if bucket.slowest == Span::ZERO { 0 } else { bucket.slowest.0.max(shortest) };
     let is_slow = slo.is_some_and(|slo| bucket.slowest > slo);
     let style = if is_slow { StyleRole::Failure } else { StyleRole::Muted };
-    SparklineBar::from(value).style(options.ink(style))
+    SparklineBar::from(value).style(options.style(style))
 }
 
 /// Draws the chart's name and its highest latency.
@@ -188,7 +188,7 @@ fn draw_title(series: &Series, slo: Option<Span>, canvas: &mut Canvas<'_>) {
 
     let peak = match slo {
         Some(slo) => format_over_bound(series.peak(), slo),
-        None => span(series.peak()),
+        None => format_duration(series.peak()),
     };
     let mut wordings = Vec::new();
     if series.buckets.iter().any(|bucket| bucket.has_failed) {

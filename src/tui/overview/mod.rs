@@ -14,7 +14,7 @@
 mod client_status;
 pub mod cluster;
 pub(crate) mod contrast;
-pub(crate) mod details;
+pub mod details;
 pub(crate) mod focus;
 pub mod footer;
 mod header;
@@ -50,8 +50,6 @@ use super::views::sequence_diagram;
 use super::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use super::widgets::big_text::Size;
 use super::widgets::theme::StyleRole;
-#[doc(hidden)]
-pub use crate::compat::modules::tui_overview::*;
 use crate::faults::Target;
 use crate::sim::{Address, EventId};
 use crate::tui::widgets::key_row::KeySpot;
@@ -85,11 +83,11 @@ pub struct Controls<'a> {
     /// The key bindings, used to show the right key in each on-screen hint.
     pub keymap: &'a Keymap,
     /// The target of the next fault that the user injects.
-    pub aim: Target,
+    pub target: Target,
     /// The diagram to draw in the main area of the overview.
     pub picture: Picture,
     /// A status message for the user, shown in the footer in place of the suggested next action.
-    pub said: Option<String>,
+    pub message: Option<String>,
     /// Key hints for the footer, as (key, label), for the actions that are currently available.
     pub keys: Vec<(String, String)>,
     /// Playback status: `paused`, or the speed and the reason for it.
@@ -117,7 +115,7 @@ impl Controls<'_> {
     }
 
     fn status_message(&self) -> Option<&str> {
-        self.said.as_deref()
+        self.message.as_deref()
     }
 
     /// Returns the status message, or `fallback` if it is missing or empty.
@@ -128,7 +126,7 @@ impl Controls<'_> {
     /// Returns the node to highlight as the target of the next fault. Returns `None` during a talk,
     /// or if the target is not a specific node.
     fn target_node(&self) -> Option<Address> {
-        match &self.aim {
+        match &self.target {
             Target::Node(node) if !self.is_in_talk() => Some(*node),
             _ => None,
         }
@@ -166,7 +164,7 @@ pub(crate) fn draw_summary(
     hits: &mut Vec<Hit>,
 ) -> Vec<KeySpot> {
     let screen = area.intersection(buf.area);
-    cells::paint(buf, screen, options.ink(StyleRole::Text));
+    cells::paint(buf, screen, options.style(StyleRole::Text));
     let mut rows = Heading::of(summary).draw(summary, options, controls, screen, buf);
     let buttons = footer::draw(summary, options, controls, &mut rows, buf);
 
@@ -279,7 +277,7 @@ fn is_service_graph(run: &RunView<'_>) -> bool {
 /// Paints the background of a screen, and returns the area inside its margins.
 fn clear_screen(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) -> Rect {
     let screen = area.intersection(buf.area);
-    cells::paint(buf, screen, options.ink(StyleRole::Text));
+    cells::paint(buf, screen, options.style(StyleRole::Text));
     inside_margins(screen)
 }
 

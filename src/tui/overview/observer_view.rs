@@ -17,14 +17,12 @@ use super::side_by_side::Lane;
 use super::summary::RunSummary;
 use super::wordings::{Wordings, put_fitting};
 use super::{Controls, RowAllocator, clear_screen, footer, header};
-#[doc(hidden)]
-pub use crate::compat::types::tui_overview_observer_view::*;
 use crate::lab::trace_queries::received_messages::{self, LatestMessage};
 use crate::lab::{Kind, Milestone, Session};
 use crate::sim::{Address, Instant, NodeSnapshot, Span};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::{ago, instant, span};
+use crate::tui::widgets::event_glyphs::{ago, format_duration, instant};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum width per run for drawing runs side by side. With less width, they are stacked.
@@ -42,7 +40,7 @@ pub struct ObserverGroup {
     /// The nodes, clients or monitors whose combined knowledge is shown.
     pub members: Vec<Address>,
     /// A caption shared by the runs being compared, which describes what the observers see.
-    pub told: String,
+    pub caption: String,
 }
 
 /// Draws the run over the whole area, showing only what `observer` (a node, client or monitor) can
@@ -57,10 +55,10 @@ pub fn whole(
     hits: &mut Vec<Hit>,
 ) {
     let caption = format!("This is all that {observer} can observe. Press o for the next view.");
-    let observers = ObserverGroup { members: vec![observer], told: caption };
+    let observers = ObserverGroup { members: vec![observer], caption };
     let kind = if matches!(observer, Address::Monitor(_)) { "monitor " } else { "" };
     let name = format!("as {kind}{observer} sees it");
-    let lane = Lane { name: &name, moment: run };
+    let lane = Lane { name: &name, view: run };
     side_by_side(&[lane], &observers, options, controls, area, buf, hits);
 }
 
@@ -75,9 +73,9 @@ pub fn side_by_side(
     hits: &mut Vec<Hit>,
 ) {
     let Some(first) = lanes.first() else { return };
-    let ObserverGroup { members, told: caption } = observers;
+    let ObserverGroup { members, caption } = observers;
     let mut rows = RowAllocator { remaining: clear_screen(options, area, buf) };
-    header::draw(&RunSummary::read(&first.moment), options, controls, rows.top(1), buf);
+    header::draw(&RunSummary::read(&first.view), options, controls, rows.top(1), buf);
     rows.skip_top_row();
 
     footer::draw_key_hints(controls, options, rows.bottom(1), buf);
@@ -87,7 +85,7 @@ pub fn side_by_side(
     footer::draw_notice(Some(controls.status_message_or(caption)), options, &mut rows, buf);
     rows.skip_bottom_row();
 
-    for (index, Lane { name, moment: run }) in (0..).zip(lanes) {
+    for (index, Lane { name, view: run }) in (0..).zip(lanes) {
         let panel = panel_area(rows.remaining, index, lanes.len() as u16);
         let mut canvas = Canvas { buf, theme: options.theme, area: panel };
         put_fitting(&mut canvas, (panel.x, panel.y), [*name], StyleRole::Accent);
@@ -122,7 +120,7 @@ pub(super) fn draw(
     let text_x = area.x + NAME_COLUMN_WIDTH.min(area.width / 6);
     let mut y = area.y;
 
-    for node in &run.scene.nodes {
+    for node in &run.snapshot.nodes {
         if y >= area.bottom() {
             return;
         }
@@ -187,14 +185,14 @@ impl<'a> Observations<'a> {
             [monitor @ Address::Monitor(_)] => received_messages::reports(run.session, *monitor),
             _ => BTreeMap::new(),
         };
-        let latest_messages = received_messages::last_words(run.session, members);
+        let latest_messages = received_messages::latest_messages(run.session, members);
         Observations { run, members, latest_messages, health_reports }
     }
 
     /// Says what the observers know about a node, from the best source that they have: its own
     /// state if it is one of them, or else a health report, or else its latest message.
     pub fn describe(&self, node: &NodeSnapshot) -> Wordings {
-        let now = self.run.scene.now;
+        let now = self.run.snapshot.now;
         if self.members.contains(&node.address) {
             describe_observer(self.run, node)
         } else if let Some(&(is_healthy, since)) = self.health_reports.get(&node.address) {
@@ -225,7 +223,7 @@ fn describe_observer(run: &RunView<'_>, node: &NodeSnapshot) -> Wordings {
     }
     let terminology = run.terminology();
     let status = node.status();
-    let style = if status.role.leads() { StyleRole::Accent } else { StyleRole::Text };
+    let style = if status.role.is_leading() { StyleRole::Accent } else { StyleRole::Text };
     let text = format!("{}{}", terminology.role(status.role), terminology.within(status.epoch));
     Wordings::new(style, vec![text])
 }
@@ -236,13 +234,13 @@ fn describe_health(is_healthy: bool, duration: Span) -> Wordings {
     } else {
         (StyleRole::Failure, "unhealthy")
     };
-    Wordings::new(style, vec![format!("{health} for {}", span(duration))])
+    Wordings::new(style, vec![format!("{health} for {}", format_duration(duration))])
 }
 
 fn describe_message(message: &LatestMessage, now: Instant) -> Wordings {
     let is_silent = now.since(message.at) > SILENCE_THRESHOLD;
     let style = if is_silent { StyleRole::Error } else { StyleRole::Text };
-    let label = &message.says;
+    let label = &message.label;
     let age = ago(now, message.at);
     let texts = vec![
         format!("?  last message: {label}, {age}"),
@@ -258,7 +256,7 @@ fn describe_silence(session: &Session) -> Wordings {
     let texts = match received_messages::earliest_scanned(session) {
         None => vec!["?  no message received".to_owned()],
         Some(since) => {
-            let period = span(session.clock().since(since));
+            let period = format_duration(session.clock().since(since));
             vec![format!("?  no message in the last {period}"), "?  no recent message".to_owned()]
         }
     };

@@ -5,7 +5,7 @@ use super::wordings::Wordings;
 use crate::english;
 use crate::sim::{Instant, Span};
 use crate::tui::widgets::assessment_text;
-use crate::tui::widgets::event_glyphs::{format_over_bound, span};
+use crate::tui::widgets::event_glyphs::{format_duration, format_over_bound};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Describes the requests since `summary.since`. Unless that is the start of the run, the longer
@@ -21,7 +21,7 @@ pub(super) fn describe(summary: &RunSummary<'_>) -> Wordings {
         totals.style = StyleRole::Muted;
     }
 
-    let period = span(summary.ago(summary.since));
+    let period = format_duration(summary.ago(summary.since));
     let mut texts: Vec<String> =
         totals.texts.iter().map(|text| format!("in {period}: {text}")).collect();
     texts.extend(totals.texts);
@@ -31,7 +31,7 @@ pub(super) fn describe(summary: &RunSummary<'_>) -> Wordings {
 /// Words the numbers of completed, failed and wrong responses, longest wording first.
 fn describe_counts(summary: &RunSummary<'_>) -> Wordings {
     let is_whole_run = summary.since == Instant::ZERO;
-    let slo = summary.calls.promised;
+    let slo = summary.calls.latency_slo;
     // Format the latency so that rounding cannot hide that it is over the SLO.
     let slowest = format_over_bound(highest_latency(summary), slo);
     let counts = summary.assessment.counts_since(summary.since);
@@ -84,7 +84,7 @@ fn describe_counts(summary: &RunSummary<'_>) -> Wordings {
 fn highest_latency(summary: &RunSummary<'_>) -> Span {
     let session = summary.session();
     if summary.since == Instant::ZERO {
-        return session.panel().truth().history().totals().slowest;
+        return session.oracles().truth().history().totals().slowest;
     }
     let latencies = session.requests().latencies(summary.since, session.next_record());
     latencies.into_iter().map(|(_, latency)| latency).max().unwrap_or_default()

@@ -66,7 +66,7 @@ impl<'a> RunSummary<'a> {
     /// Asks the protocol for its diagram of `topic`. If the nodes have forgotten that topic, the
     /// diagram may be about another.
     pub(super) fn diagram_for(&self, topic: Topic) -> Option<Diagram> {
-        self.session().diagram_of(self.scene(), self.faulty_node(), &topic.into())
+        self.session().diagram_of(self.snapshot(), self.faulty_node(), &topic.into())
     }
 
     /// Like `diagram_for`, but rejects a diagram about another topic.
@@ -78,7 +78,7 @@ impl<'a> RunSummary<'a> {
     /// last diagram, with the time in the caption.
     fn followed_diagram(&self, shot: &Shot, focus: &Focus) -> Option<Diagram> {
         let current =
-            self.session().diagram_of(self.scene(), self.faulty_node(), &shot.followed)?;
+            self.session().diagram_of(self.snapshot(), self.faulty_node(), &shot.followed)?;
         if let Some((at, last)) = &focus.last_diagram
             && last.topic == Some(shot.topic())
             && current.topic != last.topic
@@ -103,7 +103,7 @@ impl<'a> RunSummary<'a> {
             }
         }
 
-        let default = session.diagram(self.scene(), self.faulty_node())?;
+        let default = session.diagram(self.snapshot(), self.faulty_node())?;
         let is_about_one_topic = default.topic.is_some();
         if is_about_one_topic || self.is_playing {
             return Some(default);
@@ -135,13 +135,13 @@ impl<'a> RunSummary<'a> {
 
     /// Returns the timeout that the shot is waiting for.
     pub(crate) fn awaited_timeout(&self) -> Option<&'a Timeout> {
-        self.shot()?.wait(self.scene().now)
+        self.shot()?.wait(self.snapshot().now)
     }
 
     /// Returns a node's own timer for the timeout that the shot is waiting for, if it has one.
     pub(crate) fn waiting_timer(&self, node: Address) -> Option<RunningTimer> {
         let timeout = self.awaited_timeout()?;
-        if !self.scene().nodes.get(node.index())?.is_running() {
+        if !self.snapshot().nodes.get(node.index())?.is_running() {
             return None;
         }
         // If the topic is whether some node is alive, only the node whose timer expires shows it.

@@ -67,7 +67,7 @@ pub struct Lane<'a> {
     /// The label of the run.
     pub name: &'a str,
     /// The current state of the run.
-    pub moment: RunView<'a>,
+    pub view: RunView<'a>,
 }
 
 /// Returns a caption that says when and how `run` diverges from the comparison run, or that they
@@ -94,7 +94,7 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
             session.rename(&format!("Apart from {ignored}, the runs"))
         }
     };
-    let Some(divergence) = common.parting.filter(|divergence| divergence.at <= now) else {
+    let Some(divergence) = common.divergence.filter(|divergence| divergence.at <= now) else {
         return format!("{subject} are identical so far ({events}).");
     };
 
@@ -115,7 +115,7 @@ fn describe_divergence(
 ) -> String {
     if let Some((fault, nodes)) = comparison.retargeted(session) {
         let addresses = fault_descriptions::names(&nodes, 4);
-        let names = Names::of(comparison.session.scenario()).tell(&addresses);
+        let names = Names::of(comparison.session.scenario()).substitute_names(&addresses);
         return format!("In the other run, {fault} hits {names}.");
     }
 
@@ -134,7 +134,7 @@ fn describe_divergence(
 }
 
 fn describe_event(session: &Session, id: EventId) -> Option<String> {
-    let terminology = &session.scenario().protocol.entry().words;
+    let terminology = &session.scenario().protocol.entry().terminology;
     let text = sentence(session.record(id)?, terminology, Tense::Past);
     Some(session.rename(&text))
 }
@@ -155,7 +155,7 @@ pub fn draw(
 }
 
 fn summarise<'a>(lanes: &'a [Lane<'a>]) -> Vec<RunSummary<'a>> {
-    lanes.iter().map(|lane| RunSummary::read(&lane.moment)).collect()
+    lanes.iter().map(|lane| RunSummary::read(&lane.view)).collect()
 }
 
 /// Like `draw`, and returns the keys that can be clicked.
@@ -229,7 +229,8 @@ pub(crate) fn draw_with_caption(
     rows.skip_top_row();
 
     // Hide the runs' headlines while the slide asks a question, since they would reveal the answer.
-    let options = ViewOptions { asks: card.page == Some(Page::Asks), ..options.clone() };
+    let options =
+        ViewOptions { has_open_question: card.page == Some(Page::Question), ..options.clone() };
     let runs = Runs { lanes, summaries: &summaries, caption: "" };
     draw_runs(&runs, &options, controls.picture, rows.remaining, buf, hits);
 }
@@ -305,8 +306,8 @@ fn draw_column_text(
 
     let headline = Headline::read(summary);
     if area.height < COLUMN_LETTERS_MIN {
-        canvas.put(area.x, rows.top(1).y, &headline.word, headline.ink);
-        canvas.put_first_fit(rows.top(1), &headline.says, StyleRole::Text);
+        canvas.put(area.x, rows.top(1).y, &headline.status, headline.style);
+        canvas.put_first_fit(rows.top(1), &headline.explanation, StyleRole::Text);
     } else {
         canvas.area = rows.top(Size::Small.rows() + EXPLANATION_ROWS);
         draw_stacked_headline(&headline, &mut canvas);
@@ -316,14 +317,14 @@ fn draw_column_text(
 
 /// Draws a headline's word, in block letters if possible, with its explanation below it.
 fn draw_stacked_headline(headline: &Headline, canvas: &mut Canvas<'_>) {
-    let Headline { word, ink: word_style, says: sentences } = headline;
+    let Headline { status, style: word_style, explanation: sentences } = headline;
     let area = canvas.area;
-    if !canvas.theme.ascii && big_text::width(word, Size::Small) <= area.width {
-        for (y, line) in (area.y..).zip(big_text::big(word, Size::Small)) {
+    if !canvas.theme.ascii && big_text::width(status, Size::Small) <= area.width {
+        for (y, line) in (area.y..).zip(big_text::big(status, Size::Small)) {
             canvas.put(area.x, y, &line, *word_style);
         }
     } else {
-        canvas.put(area.x, area.y + 1, &format!("[ {word} ]"), *word_style);
+        canvas.put(area.x, area.y + 1, &format!("[ {status} ]"), *word_style);
     }
 
     let sentences =
@@ -371,9 +372,9 @@ fn draw_compact(
     }
 
     let headline = Headline::read(summary);
-    let word_end = canvas.put(name_end + 2, area.y, &headline.word, headline.ink);
+    let word_end = canvas.put(name_end + 2, area.y, &headline.status, headline.style);
     totals.draw(&mut canvas, (word_end + 2, area.y));
-    put_fitting(&mut canvas, (area.x + 2, area.y + 1), [&headline.says[0]], StyleRole::Text);
+    put_fitting(&mut canvas, (area.x + 2, area.y + 1), [&headline.explanation[0]], StyleRole::Text);
 }
 
 /// Draws a single run: its headline, explanation and, if there is room, its diagram.
@@ -397,8 +398,13 @@ pub fn alone(
         drawing::draw_large(&headline, &ExtraText::default(), Size::Small, &mut canvas);
     } else {
         let mut canvas = Canvas { buf, theme: options.theme, area: rows.top(1) };
-        let word_end = canvas.put(area.x, area.y, &headline.word, headline.ink);
-        put_fitting(&mut canvas, (word_end + 2, area.y), [&headline.says[0]], StyleRole::Text);
+        let word_end = canvas.put(area.x, area.y, &headline.status, headline.style);
+        put_fitting(
+            &mut canvas,
+            (word_end + 2, area.y),
+            [&headline.explanation[0]],
+            StyleRole::Text,
+        );
     }
 
     if area.height >= LANE_CHART_MIN_HEIGHT && !options.is_question_open() {

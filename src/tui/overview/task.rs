@@ -70,7 +70,7 @@ pub(crate) fn draw(
 /// Adapts the overview's heading to a task.
 fn heading(summary: &RunSummary<'_>, view: &TaskView<'_>) -> Heading {
     let mut heading = Heading { title: view.title.to_owned(), ..Heading::of(summary) };
-    let sentences = &mut heading.headline.says;
+    let sentences = &mut heading.headline.explanation;
     if let Some(premise) = view.premise {
         *sentences = [premise.to_owned(), String::new()];
         heading.extra_text = ExtraText::default();

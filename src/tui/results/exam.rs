@@ -96,7 +96,7 @@ impl ExamResult {
     pub fn of(saved: &LessonProgress, options: &Options) -> Option<ExamResult> {
         let exam = MarkedExam::latest(built_in(EXAM)?, saved)?;
         let lessons = LESSONS[..LESSON_COUNT].iter();
-        let resume_point = &saved.place;
+        let resume_point = &saved.resume_point;
         Some(ExamResult {
             unpassed_lessons: lessons.filter(|(name, _)| !options.saved(name).is_passed()).count(),
             missed: missed_questions(&exam),

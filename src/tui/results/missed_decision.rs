@@ -33,19 +33,19 @@ impl MissedDecision {
         }
 
         let mut lab = Box::new(Lab::new(session, EXAM.to_owned()));
-        lab.guide = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor)));
+        lab.exercise = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor)));
         lab.reset_view();
-        if let Some(lesson) = lab.exercise_mut() {
+        if let Some(lesson) = lab.exercise.as_deref_mut() {
             lesson.page.blocks = feedback;
             // `beat` is the step's number, from 1. Step 1 is drawn with the subtitle of the whole
             // exam, so use 0 to leave that out.
-            lesson.page.beat = 0;
+            lesson.page.step_number = 0;
         }
         MissedDecision { lab }
     }
 
     pub fn draw(&self, context: &Context<'_>, area: Rect, canvas: &mut Canvas<'_>) {
-        if let Some(lesson) = self.lab.exercise() {
+        if let Some(lesson) = self.lab.exercise.as_deref() {
             let drawn = &mut Drawn::default();
             exercise::screen::draw_step(context, &self.lab, lesson, area, canvas, drawn);
         }
@@ -53,6 +53,6 @@ impl MissedDecision {
 
     /// Returns the page as plain text, for a screen reader.
     pub fn aloud(&self) -> String {
-        self.lab.exercise().map_or_default(|lesson| lesson.page.plain())
+        self.lab.exercise.as_deref().map_or_default(|lesson| lesson.page.plain())
     }
 }

@@ -89,8 +89,8 @@ impl LessonStatus {
     }
 }
 
-fn lesson_entry(name: &str, line: String) -> HomeEntry {
-    HomeEntry { room: EntryKind::Lesson, name: name.to_owned(), protocol: "", line }
+fn lesson_entry(name: &str, description: String) -> HomeEntry {
+    HomeEntry { kind: EntryKind::Lesson, name: name.to_owned(), protocol: "", description }
 }
 
 /// Lists the lessons with the user's progress, preceded by a review entry if any questions are due.
@@ -212,10 +212,10 @@ pub fn scenarios() -> Vec<HomeEntry> {
     builtin::by_protocol()
         .into_iter()
         .map(|(name, title, protocol)| HomeEntry {
-            room: EntryKind::Scenario,
+            kind: EntryKind::Scenario,
             name: name.to_owned(),
             protocol: protocol.name,
-            line: title.to_owned(),
+            description: title.to_owned(),
         })
         .collect()
 }
@@ -280,11 +280,11 @@ impl Start {
             }
             RunSource::Replay(replay) => {
                 let name = replay.name().unwrap_or("replay").to_owned();
-                let Reopened { session, parted: divergence } = replay.reopen()?;
+                let Reopened { session, divergence } = replay.reopen()?;
                 let session = Box::new(session);
                 match divergence {
                     None => Start::Replay { session, name },
-                    Some(divergence) => Start::Reopened { session, name, parted: divergence },
+                    Some(divergence) => Start::Reopened { session, name, divergence },
                 }
             }
         })

@@ -35,10 +35,10 @@ pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a>
 
     Controls {
         keymap: context.keymap,
-        aim: fault_target(lab),
+        target: fault_target(lab),
         picture: lab.picture,
         keys: fitting_keys(context, lab, slide_counter),
-        said: notice(context, lab),
+        message: notice(context, lab),
         time: status,
         card,
     }
@@ -66,11 +66,11 @@ fn playback_status(lab: &Lab) -> String {
         return "paused".to_owned();
     }
     if lab.incident.shown().is_none() {
-        return lab.pace.words();
+        return lab.speed.describe();
     }
-    if lab.user_controls_time() && lab.pace.is_fixed() {
+    if lab.user_controls_time() && lab.speed.is_fixed() {
         // The simulated microseconds per 100 real ones are the speed in percent.
-        let Span(percent) = lab.pace.within(100);
+        let Span(percent) = lab.speed.within(100);
         return format!("playing at {percent}%");
     }
     "playing".to_owned()
@@ -122,7 +122,7 @@ pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
 fn leading_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
     let mut hints = Vec::new();
     // In free play, the learner has left an open lesson to experiment with its run.
-    let is_in_free_play = lab.exercise().is_some_and(|exercise| !exercise.controls_run());
+    let is_in_free_play = lab.exercise.as_deref().is_some_and(|exercise| !exercise.controls_run());
     if is_in_free_play {
         hints.extend(command_hint(context, Command::OpenLab, "back to the lesson"));
     }
@@ -191,7 +191,7 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
 /// Lists the commands that matter in the lab's current state, with their labels.
 fn relevant_commands(context: &Context<'_>, lab: &Lab) -> Vec<(Command, &'static str)> {
     let mut commands = Vec::new();
-    if let Some(comparison) = lab.comparison() {
+    if let Some(comparison) = lab.comparison.as_deref() {
         commands.push((Command::OtherRun, "keep the other"));
         commands.push((Action::Compare.into(), "change"));
         if comparison.has_diverged() {
@@ -205,7 +205,7 @@ fn relevant_commands(context: &Context<'_>, lab: &Lab) -> Vec<(Command, &'static
         commands.push((Action::Picture.into(), "cluster"));
     }
     // The run is shown as one node, client or monitor observes it.
-    if lab.viewpoint().is_some() {
+    if lab.viewpoint.is_some() {
         commands.push((Action::Observe.into(), "next point of view"));
     }
     let other_view = if lab.picture == Picture::ServiceLevels { "graph" } else { "service levels" };

@@ -68,7 +68,7 @@ fn main_offers(lab: &Lab) -> Vec<Offer> {
         ];
     }
     // No message is selected, but a service is still processing a request.
-    if lab.session().next_work(&lab.scene).is_some() {
+    if lab.session().next_work(&lab.snapshot).is_some() {
         let description = "Lets the next instance finish its own work on a request.";
         return vec![Offer::new(&[Command::OPEN], "finish the work on a request", description)];
     }
@@ -163,7 +163,7 @@ pub(crate) fn refusal(lab: &Lab, command: Command) -> Option<&'static str> {
 
 /// Returns whether the run has anything for `Action::Why` to explain.
 fn has_failed(lab: &Lab) -> bool {
-    let assessment = Assessment::with_scene(lab.session(), &lab.scene);
+    let assessment = Assessment::with_scene(lab.session(), &lab.snapshot);
     assessment.violation().is_some()
         || assessment.failure().is_some()
         || assessment.abort().is_some()

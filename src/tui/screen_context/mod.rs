@@ -19,8 +19,6 @@ pub mod startup_options;
 use startup_options::{HomeEntry, Options};
 
 use crate::causes::Chain;
-#[doc(hidden)]
-pub use crate::compat::modules::tui_screen::*;
 use crate::tui::input::keymap::{Hints, Keymap};
 use crate::tui::lab::Lab;
 use crate::tui::lab::setting_form::SettingForm;
@@ -40,11 +38,11 @@ pub(crate) fn with_run_view<T>(
     // the future.
     let now = lab.session().next_record();
     let chains: Vec<Chain> =
-        lab.chains.iter().filter(|chain| chain.finding.event < now).cloned().collect();
+        lab.explanations.iter().filter(|chain| chain.finding.event < now).cloned().collect();
     let run = RunView {
         session: lab.session(),
-        scene: &lab.scene,
-        standing: &active_findings,
+        snapshot: &lab.snapshot,
+        active_findings: &active_findings,
         faults: &lab.faults,
         chains: &chains,
     };
@@ -52,7 +50,8 @@ pub(crate) fn with_run_view<T>(
     // Tell the views if a lesson's question is open, so that they do not give away its answer. The
     // exception is a probe: an experiment whose outcome the learner may see before answering.
     let is_asking_question = lab
-        .exercise()
+        .exercise
+        .as_deref()
         .is_some_and(|exercise| exercise.asks_question() && !exercise.tutor().shows_probe());
     let options = ViewOptions {
         theme: context.theme,
@@ -61,9 +60,9 @@ pub(crate) fn with_run_view<T>(
         event: lab.event,
         scroll: lab.scroll,
         reduced_motion: context.options.reduced_motion,
-        glow: lab.glow(),
-        pace: PlaybackState { running: lab.running, speed: lab.pace.words() },
-        asks: is_asking_question,
+        min_visible_time: lab.glow(),
+        playback: PlaybackState { running: lab.running, speed: lab.speed.describe() },
+        has_open_question: is_asking_question,
     };
     draw(run, &options)
 }

@@ -37,7 +37,7 @@ impl Offer {
     /// Offers a command with the description from its definition.
     pub fn of(command: impl Into<Command>, label: &'static str) -> Offer {
         let command = command.into();
-        Offer::new(&[command], label, command.definition().says)
+        Offer::new(&[command], label, command.definition().description)
     }
 }
 

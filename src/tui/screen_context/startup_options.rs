@@ -2,8 +2,6 @@
 
 use std::path::PathBuf;
 
-#[doc(hidden)]
-pub use crate::compat::types::tui_app_options::*;
 use crate::lab::Homework;
 use crate::lab::scenario::builtin;
 use crate::lab::{ReplayDivergence, Scenario, ScenarioFile, Session, read_scenario};
@@ -51,7 +49,7 @@ pub enum Start {
         /// The run's display name.
         name: String,
         /// The point at which the replay diverges from the recording. It is shown to the user.
-        parted: ReplayDivergence,
+        divergence: ReplayDivergence,
     },
     /// Opens a talk at the presenter's current position.
     Talk(Box<Presenter>),
@@ -90,25 +88,25 @@ pub enum EntryKind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HomeEntry {
     /// Whether the entry is a lesson, a scenario or a saved replay.
-    pub room: EntryKind,
+    pub kind: EntryKind,
     /// The name by which the lesson, scenario or saved replay is opened.
     pub name: String,
     /// For a scenario, its protocol. For a lesson, the field holds the progress status instead
     /// (`done`, `started`, `failed` or `next`). Empty otherwise.
     pub protocol: &'static str,
     /// A one-line description of the entry, shown on the home screen and in the palette.
-    pub line: String,
+    pub description: String,
 }
 
 impl HomeEntry {
     pub(crate) fn is_lesson(&self) -> bool {
-        self.room == EntryKind::Lesson
+        self.kind == EntryKind::Lesson
     }
 }
 
 /// The contents of a user's lesson file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OwnLesson {
+pub struct UserLessonFile {
     /// The file's full path, which is the lesson's unique name.
     pub name: String,
     /// The file's text, or the error from reading it.
@@ -143,25 +141,25 @@ pub struct Options {
     /// The user's keymap, as (file name, contents).
     pub keys: Option<(String, String)>,
     /// Lists the home screen entries.
-    pub listing: fn() -> Vec<HomeEntry>,
+    pub list_home_entries: fn() -> Vec<HomeEntry>,
     /// Opens a home screen entry, or returns an error message.
     pub open: fn(EntryKind, &str) -> Result<Start, String>,
     /// Saves a run and creates its replay token, or returns an error message.
     pub share: fn(&Session) -> Result<Shared, String>,
     /// Loads a lesson's saved progress, or returns an error message if it is corrupt.
-    pub kept: fn(&str) -> Result<LessonProgress, String>,
+    pub load_progress: fn(&str) -> Result<LessonProgress, String>,
     /// Saves a lesson's progress, or returns an error message.
-    pub keep: fn(&str, &LessonProgress) -> Result<(), String>,
+    pub save_progress: fn(&str, &LessonProgress) -> Result<(), String>,
     /// Returns the current date, in days since the Unix epoch.
     pub today: fn() -> u32,
     /// Saves the position in a talk, or returns an error message.
-    pub keep_talk: fn(&SavedTalk) -> Result<(), String>,
+    pub save_talk: fn(&SavedTalk) -> Result<(), String>,
     /// Returns the command that a talk's speaker notes window has sent since the last call, if any.
-    pub asked: fn() -> Option<String>,
+    pub notes_command: fn() -> Option<String>,
     /// Files and directories that contain the user's own lessons.
-    pub own: Vec<PathBuf>,
+    pub lesson_paths: Vec<PathBuf>,
     /// Reads the user's lessons. Called repeatedly to pick up edits.
-    pub read_own: fn(&[PathBuf]) -> Vec<OwnLesson>,
+    pub read_user_lessons: fn(&[PathBuf]) -> Vec<UserLessonFile>,
     /// A message to show at start-up, for example that a corrupt file was moved aside.
     pub notice: Option<String>,
     /// Whether F12 triggers a panic, to test that the terminal is restored.
@@ -178,16 +176,16 @@ impl Default for Options {
             ascii: false,
             reduced_motion: false,
             keys: None,
-            listing: Vec::new,
+            list_home_entries: Vec::new,
             open: |_, name| Err(format!("`{name}` cannot be opened here")),
             share: |_| Err("saving is not available here".to_owned()),
-            kept: |_| Ok(LessonProgress::default()),
-            keep: |_, _| Ok(()),
+            load_progress: |_| Ok(LessonProgress::default()),
+            save_progress: |_, _| Ok(()),
             today: || 0,
-            keep_talk: |_| Ok(()),
-            asked: || None,
-            own: Vec::new(),
-            read_own: |_| Vec::new(),
+            save_talk: |_| Ok(()),
+            notes_command: || None,
+            lesson_paths: Vec::new(),
+            read_user_lessons: |_| Vec::new(),
             notice: None,
             panic_key: false,
         }
@@ -233,10 +231,10 @@ impl Options {
         lesson: &str,
         progress: &LessonProgress,
     ) -> Result<(), String> {
-        (self.keep)(lesson, progress)
+        (self.save_progress)(lesson, progress)
     }
 
     fn load_progress(&self, lesson: &str) -> Result<LessonProgress, String> {
-        (self.kept)(lesson)
+        (self.load_progress)(lesson)
     }
 }

@@ -45,7 +45,7 @@ impl Presenter {
         if !self.has_slides() {
             let terms = self
                 .talk
-                .words
+                .terms
                 .iter()
                 .map(|(term, meaning)| (StyleRole::Title, term.as_str(), meaning.as_str()));
             for (style, term, meaning) in terms.chain(CHAIN_DEFINITIONS) {
@@ -53,7 +53,7 @@ impl Presenter {
             }
         }
         let page = Page::Title(self.talk.title.clone(), rows);
-        Card { says: self.talk.goal.clone(), page: Some(page), ..Card::default() }
+        Card { statement: self.talk.goal.clone(), page: Some(page), ..Card::default() }
     }
 
     /// Builds the caption of the current step. `is_finished` is set once the run has played to the
@@ -63,33 +63,43 @@ impl Presenter {
         let step = self.step();
         let answers = self.answer_options(is_finished);
         if self.mode == TalkMode::Votes
-            && let Some(question) = &step.asks
+            && let Some(question) = &step.poll
             && let Some(votes) = self.votes()
         {
             let page = Some(Page::Votes(votes.clone()));
-            return Card { run: String::new(), says: question.question.clone(), answers, page };
+            return Card {
+                run: String::new(),
+                statement: question.question.clone(),
+                answers,
+                page,
+            };
         }
 
         if !is_finished {
-            // Until the answer is revealed, show the slide that asks the question (`Page::Asks`).
+            // Until the answer is revealed, show the slide that asks the question (`Page::Question`).
             // It omits the run's status headline, which would give the answer away.
-            let (text, page) = match &step.asks {
-                Some(question) => (&question.question, Some(Page::Asks)),
+            let (text, page) = match &step.poll {
+                Some(question) => (&question.question, Some(Page::Question)),
                 None => (&step.meanwhile, None),
             };
-            return Card { run: self.run_title(), says: text.clone(), answers, page };
+            return Card { run: self.run_title(), statement: text.clone(), answers, page };
         }
 
         if step.compares.is_empty() {
-            return Card { run: self.run_title(), says: step.says.clone(), answers, page: None };
+            return Card {
+                run: self.run_title(),
+                statement: step.caption.clone(),
+                answers,
+                page: None,
+            };
         }
         let page = Some(Page::Table(self.comparison_rows.clone(), self.table_footnote()));
-        Card { run: String::new(), says: step.says.clone(), answers, page }
+        Card { run: String::new(), statement: step.caption.clone(), answers, page }
     }
 
     /// Lists the answers to the current question. Which one is right appears once `is_revealed`.
     fn answer_options(&self, is_revealed: bool) -> Vec<AnswerOption> {
-        let Some(question) = &self.step().asks else { return Vec::new() };
+        let Some(question) = &self.step().poll else { return Vec::new() };
         let votes = if is_revealed || self.mode == TalkMode::Votes { self.votes() } else { None };
         let mut options = Vec::new();
         for (index, answer) in question.answers.iter().enumerate() {
@@ -97,9 +107,9 @@ impl Presenter {
             let explanation = if is_revealed { answer.why().to_owned() } else { String::new() };
             options.push(AnswerOption {
                 text: answer.text().to_owned(),
-                hands: vote_bar.unwrap_or_default(),
+                votes: vote_bar.unwrap_or_default(),
                 right: is_revealed.then_some(answer.is_right()),
-                behind: explanation,
+                reason: explanation,
             });
         }
         options
@@ -150,10 +160,10 @@ impl Presenter {
         let steps = self.talk.steps();
         let run_name = &self.step().run;
         let previous = self.talk.before(self.stop)?;
-        if previous == TalkPosition::TITLE || steps[previous.step_index()].run == *run_name {
+        if previous == TalkPosition::TITLE || steps[previous.step_index].run == *run_name {
             return None;
         }
-        let is_new = steps[..self.stop.step_index()].iter().all(|step| step.run != *run_name);
+        let is_new = steps[..self.stop.step_index].iter().all(|step| step.run != *run_name);
         Some(if is_new { "A new run, from the start" } else { "Back to an earlier run" })
     }
 }

@@ -18,7 +18,7 @@ use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::talk_slides::Row;
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::assessment_text as text;
-use crate::tui::widgets::event_glyphs::{format_over_bound, span};
+use crate::tui::widgets::event_glyphs::{format_duration, format_over_bound};
 use crate::tui::widgets::theme::StyleRole;
 
 /// A text and its style.
@@ -68,13 +68,19 @@ pub(crate) fn table(runs: &[(String, Session)]) -> Vec<Row> {
 
 fn row(name: &str, session: &Session, columns: Columns) -> Row {
     let name = (StyleRole::Title, name.to_owned());
-    let scene = session.scene();
+    let scene = session.snapshot();
     let faults = session.faults();
     let findings = session.active_findings();
-    let run = RunView { session, scene: &scene, standing: &findings, faults: &faults, chains: &[] };
+    let run = RunView {
+        session,
+        snapshot: &scene,
+        active_findings: &findings,
+        faults: &faults,
+        chains: &[],
+    };
     let summary = RunSummary::read(&run);
     let headline = Headline::read(&summary);
-    let status = (headline.ink, headline.word);
+    let status = (headline.style, headline.status);
 
     match columns {
         Columns::Incident => [vec![name], incident_cells(session)].concat(),
@@ -83,7 +89,7 @@ fn row(name: &str, session: &Session, columns: Columns) -> Row {
         // Without clients there are no responses to describe, so show the first sentence of the
         // run's headline as the outcome.
         Columns::Other if scene.clients == 0 => {
-            vec![name, status, (StyleRole::Text, headline.says[0].clone())]
+            vec![name, status, (StyleRole::Text, headline.explanation[0].clone())]
         }
         Columns::Other => vec![name, status, outcome_cell(&summary)],
     }
@@ -116,18 +122,18 @@ fn slowest_cell(session: &Session) -> Cell {
     let requests = session.requests().newest(session.next_record());
     let succeeded = requests.filter(|request| !request.status.is_failed());
     let slowest = succeeded.map(|request| request.latency).max();
-    (StyleRole::Text, slowest.map_or_else(|| "none".to_owned(), span))
+    (StyleRole::Text, slowest.map_or_else(|| "none".to_owned(), format_duration))
 }
 
 /// Shows the first leader that was elected after the fault, or else the current leader, if any.
 fn leader_cell(summary: &RunSummary<'_>) -> Cell {
     if let Some(fault) = &summary.fault
-        && let Some((elected_at, new_leader)) = summary.leads
+        && let Some((elected_at, new_leader)) = summary.leader_change
     {
-        let failover = span(elected_at.since(fault.at));
+        let failover = format_duration(elected_at.since(fault.at));
         return (StyleRole::Leader, format!("{new_leader}, elected after {failover}"));
     }
-    let current_leader = summary.rightful();
+    let current_leader = summary.current_leader();
     match current_leader {
         Some(leader) => (StyleRole::Text, format!("still {}", leader.address)),
         None => (StyleRole::Failure, "no leader".to_owned()),
@@ -153,7 +159,7 @@ fn outcome_cell(summary: &RunSummary<'_>) -> Cell {
 
 /// Describes a violated guarantee with one sentence of the run's headline.
 fn violation_cell(summary: &RunSummary<'_>) -> Cell {
-    let [first, second] = Headline::read(summary).says;
+    let [first, second] = Headline::read(summary).explanation;
     // If a Byzantine node equivocated, the first sentence only reports the conflicting values,
     // which a protocol may tolerate.
     let sentence = if summary.equivocation().is_some() { second } else { first };
@@ -163,18 +169,18 @@ fn violation_cell(summary: &RunSummary<'_>) -> Cell {
 /// Shows a violation that the clients of a service graph can see, or else the effect on them. A
 /// service graph has no per-request latency bound to check.
 fn service_graph_cell(summary: &RunSummary<'_>) -> Cell {
-    let has_visible_violation = summary.broken.is_some();
+    let has_visible_violation = summary.worst_violation.is_some();
     if has_visible_violation {
         return violation_cell(summary);
     }
-    let Headline { ink: style, says: [_, effect_on_clients], .. } = Headline::read(summary);
+    let Headline { style, explanation: [_, effect_on_clients], .. } = Headline::read(summary);
     (style, effect_on_clients)
 }
 
 /// Shows whether requests are overdue, have failed or were slow.
 fn responses_cell(summary: &RunSummary<'_>) -> Cell {
     let requests = &summary.calls;
-    let latency_bound = requests.promised;
+    let latency_bound = requests.latency_slo;
     if let Some((_, waited)) = requests.waiting
         && waited > latency_bound
     {

@@ -13,8 +13,6 @@ use std::collections::BTreeMap;
 
 use super::comparison_table::table;
 use super::variant_runs::VariantRuns;
-#[doc(hidden)]
-pub use crate::compat::types::tui_talk_presenter::*;
 use crate::incidents::TRIP_US;
 use crate::lab::{FaultStatus, Origin, Session};
 use crate::lessons::course::format::Member;
@@ -93,7 +91,7 @@ impl Presenter {
     }
 
     pub(super) fn step(&self) -> &TalkStep {
-        &self.talk.steps()[self.stop.step_index()]
+        &self.talk.steps()[self.stop.step_index]
     }
 
     /// Returns the run that the current step shows.
@@ -121,23 +119,18 @@ impl Presenter {
         // answer.
         self.votes.retain(|name, votes| {
             let step = self.talk.steps().iter().find(|step| step.name == *name);
-            let question = step.and_then(|step| step.asks.as_ref());
+            let question = step.and_then(|step| step.poll.as_ref());
             question.is_some_and(|question| question.answers.len() == votes.first.len())
         });
     }
 
-    /// Returns the talk's position and audience votes, in the form in which they are saved.
-    pub fn kept(&self) -> SavedTalk {
-        self.progress()
-    }
-
     /// Returns the position and the votes, for saving.
-    pub(crate) fn progress(&self) -> SavedTalk {
+    pub fn progress(&self) -> SavedTalk {
         SavedTalk {
             talk: self.name.clone(),
-            beat: self.step().name.clone(),
-            stands: self.is_at_step_end(),
-            opens: self.is_at_title(),
+            step: self.step().name.clone(),
+            is_at_step_end: self.is_at_step_end(),
+            is_at_title: self.is_at_title(),
             votes: self.votes.clone(),
             ..SavedTalk::default()
         }
@@ -150,10 +143,10 @@ impl Presenter {
         }
         let session = match &mut self.deck {
             Some(deck) => deck.show(stop).session,
-            None => self.talk.reach(stop, self.latest_cached_before(stop).cloned()),
+            None => self.talk.simulate_to(stop, self.latest_cached_before(stop).cloned()),
         };
         self.session_cache
-            .retain(|cached, _| cached.step_index().abs_diff(stop.step_index()) <= CACHED_STEPS);
+            .retain(|cached, _| cached.step_index.abs_diff(stop.step_index) <= CACHED_STEPS);
         self.session_cache.insert(stop, session.clone());
         session
     }
@@ -164,7 +157,7 @@ impl Presenter {
         let (_, session) = self
             .session_cache
             .range(..stop)
-            .filter(|(earlier, _)| steps[earlier.step_index()].run == steps[stop.step_index()].run)
+            .filter(|(earlier, _)| steps[earlier.step_index].run == steps[stop.step_index].run)
             .last()?;
         Some(session)
     }
@@ -210,11 +203,11 @@ impl Presenter {
         lab.talk_runs.main_label.clone_from(&self.step().run);
         lab.running = is_playing;
         if let Some(until) = bounds.until {
-            lab.pace.take_at_most(until.since(bounds.from));
+            lab.speed.take_at_most(until.since(bounds.from));
         }
         // The bounds tell the lab where to pause, and `mark` is its default target for faults.
-        lab.set_talk_bounds(Some(bounds));
-        lab.mark = default_target(&lab);
+        lab.talk_bounds = Some(bounds);
+        lab.last_target = default_target(&lab);
         lab.picture = match self.step().view {
             View::Cluster => Picture::Cluster,
             View::SpaceTime => Picture::SpaceTime(None),
@@ -261,7 +254,7 @@ impl Presenter {
     /// Returns the number of answer options in the talk's current question, or 0 if there is no
     /// question.
     pub(crate) fn answer_count(&self) -> usize {
-        match &self.step().asks {
+        match &self.step().poll {
             Some(question) if !self.is_at_title() => question.answers.len(),
             _ => 0,
         }
@@ -294,7 +287,7 @@ impl Presenter {
 
     /// Returns whether the run still follows the talk's script: it is in the state that the current
     /// position prescribes, or is playing towards it.
-    pub fn has_put(&self, lab: &Lab) -> bool {
+    pub fn is_on_script(&self, lab: &Lab) -> bool {
         if self.mode == TalkMode::Experiment {
             return false;
         }
@@ -302,11 +295,6 @@ impl Presenter {
         let is_at_stop = lab.is_in_talk()
             && scripted.is_some_and(|scripted| is_at_same_point(scripted, lab.session()));
         is_playing_to_stop(lab) || is_at_stop
-    }
-
-    /// A plain name for `has_put`.
-    pub(crate) fn is_on_script(&self, lab: &Lab) -> bool {
-        self.has_put(lab)
     }
 
     /// Returns `false` for a talk of the older format, which has captions over the lab's overview.
@@ -348,13 +336,13 @@ impl Presenter {
 
     /// Formats the number of the current step, such as `3/12`.
     pub(crate) fn counter(&self) -> String {
-        format!("{}/{}", self.stop.step_index() + 1, self.talk.steps().len())
+        format!("{}/{}", self.stop.step_index + 1, self.talk.steps().len())
     }
 }
 
 /// Returns whether the run is still playing towards the current stop.
 pub(super) fn is_playing_to_stop(lab: &Lab) -> bool {
-    lab.talk_bounds().is_some_and(|bounds| bounds.until.is_some())
+    lab.talk_bounds.is_some_and(|bounds| bounds.until.is_some())
 }
 
 fn is_at_same_point(a: &Session, b: &Session) -> bool {
@@ -372,8 +360,9 @@ fn default_target(lab: &Lab) -> Option<Address> {
     let (fault, _) = lab
         .faults
         .iter()
-        .rfind(|(fault, status)| fault.origin == Origin::Hand && *status != FaultStatus::Healed)?;
+        .rfind(|(fault, status)| fault.origin == Origin::User && *status != FaultStatus::Healed)?;
     let target = *lab.session().targets_of(fault.id)?.first()?;
-    let is_alive = lab.scene.nodes.iter().any(|node| node.address == target && !node.is_crashed());
+    let is_alive =
+        lab.snapshot.nodes.iter().any(|node| node.address == target && !node.is_crashed());
     is_alive.then_some(target)
 }

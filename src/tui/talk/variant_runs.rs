@@ -21,17 +21,17 @@ impl VariantRuns {
         is_playing: bool,
     ) -> Vec<(String, Session)> {
         // Keep only the neighbouring steps, because each cached run has a trace of its own.
-        self.0.retain(|(cached, _), _| cached.step_index().abs_diff(stop.step_index()) <= 1);
+        self.0.retain(|(cached, _), _| cached.step_index.abs_diff(stop.step_index) <= 1);
 
         let mut runs = Vec::new();
-        for (index, variant) in talk.steps()[stop.step_index()].beside.iter().enumerate() {
-            let Ok(varied_talk) = talk.with_variant(stop.step_index(), variant) else { continue };
+        for (index, variant) in talk.steps()[stop.step_index].beside.iter().enumerate() {
+            let Ok(varied_talk) = talk.with_variant(stop.step_index, variant) else { continue };
             let mut session =
-                self.reach(&varied_talk, index, TalkPosition::step_start(stop.step_index()), None);
+                self.reach(&varied_talk, index, TalkPosition::step_start(stop.step_index), None);
             // `session` is now at the start of the step. Prepare it for playback, or advance it to
             // the end of the step if the talk is paused there.
             if is_playing {
-                for command in &varied_talk.steps()[stop.step_index()].does {
+                for command in &varied_talk.steps()[stop.step_index].actions {
                     _ = session.apply(command.clone());
                 }
             } else if stop.is_step_end() {
@@ -42,7 +42,7 @@ impl VariantRuns {
         runs
     }
 
-    /// Like `Talk::reach`, but caches the result.
+    /// Like `Talk::simulate_to`, but caches the result.
     fn reach(
         &mut self,
         varied_talk: &Talk,
@@ -51,6 +51,6 @@ impl VariantRuns {
         earlier: Option<Session>,
     ) -> Session {
         let entry = self.0.entry((stop, variant_index));
-        entry.or_insert_with(|| varied_talk.reach(stop, earlier)).clone()
+        entry.or_insert_with(|| varied_talk.simulate_to(stop, earlier)).clone()
     }
 }

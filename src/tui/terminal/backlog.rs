@@ -77,7 +77,7 @@ const fn is_escape(event: &Event) -> bool {
 
 /// Returns whether the event is Ctrl with `letter`.
 pub(super) fn is_control(event: &Event, letter: char) -> bool {
-    matches!(event, Event::Key(key) if key.held.control && key.code == Code::Char(letter))
+    matches!(event, Event::Key(key) if key.modifiers.control && key.code == Code::Char(letter))
 }
 
 fn is_control_item(item: &InputItem, letter: char) -> bool {

@@ -303,8 +303,8 @@ fn calls_for_repaint(event: &Event) -> bool {
 /// Loads the list of lessons, scenarios and saved runs if it is missing, and the home screen or the
 /// search palette needs it. Returns whether it did.
 pub(super) fn load_home_entries(state: &mut State) -> bool {
-    let is_shown =
-        state.place == OpenScreen::Home || matches!(state.overlay(), Some(Overlay::Palette(_)));
+    let is_shown = state.open_screen == OpenScreen::Home
+        || matches!(state.overlay.as_ref(), Some(Overlay::Palette(_)));
     if !is_shown || state.home.listed.is_some() {
         return false;
     }

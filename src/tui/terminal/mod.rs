@@ -233,7 +233,7 @@ async fn event_loop(
 }
 
 fn has_user_lessons(state: &State) -> bool {
-    let lesson_paths = &state.options.own;
+    let lesson_paths = &state.options.lesson_paths;
     !lesson_paths.is_empty()
 }
 
@@ -273,7 +273,7 @@ fn skipping_interval(period: Duration) -> Interval {
 /// Suspends the program, or says why that is not possible.
 fn suspend(state: &mut State, console: &mut Console) -> io::Result<()> {
     if !signals::can_be_continued() {
-        state.say("cannot suspend: there is no shell with job control to resume the lab");
+        state.show_toast("cannot suspend: there is no shell with job control to resume the lab");
         return Ok(());
     }
     console.suspend()

@@ -174,7 +174,7 @@ fn wait_for(
 /// Advances the state by `elapsed` wall-clock time, within one frame's compute budget. If a step on
 /// the worker thread overruns, calls `meanwhile` once per frame until it ends.
 pub fn tick(state: &mut State, elapsed: Duration, meanwhile: &mut dyn FnMut(&mut Wait)) {
-    let budget = if state.only_asks() { ANALYSIS_BUDGET } else { PLAYING_BUDGET };
+    let budget = if state.is_computing_while_paused() { ANALYSIS_BUDGET } else { PLAYING_BUDGET };
     let mut work = |state: &mut State| {
         let deadline = Instant::now() + budget;
         app::tick(state, elapsed.as_micros() as u64, &mut || Instant::now() >= deadline);

@@ -49,7 +49,7 @@ const DURATION_HEADINGS: [&str; 4] = ["neither", "monitor", "clients", "both"];
 
 /// Returns each node's health as observed by clients and monitors.
 pub(super) fn observed_health<'a>(run: &'a RunView<'_>) -> &'a ObservedHealth {
-    run.session.panel().truth().observed_health()
+    run.session.oracles().truth().observed_health()
 }
 
 /// Returns a node's health as observed by clients and one monitor.
@@ -62,7 +62,7 @@ fn node_health(observed: &ObservedHealth, node: Address, monitor: Address) -> Op
 /// both or neither.
 const fn mark(cell: Cell) -> (char, StyleRole) {
     match cell {
-        Cell::Well => ('○', StyleRole::Muted),
+        Cell::Healthy => ('○', StyleRole::Muted),
         Cell::Alarm => ('◑', StyleRole::Candidate),
         Cell::Gray => ('◐', StyleRole::Error),
         Cell::Detected => ('●', StyleRole::Active),
@@ -73,7 +73,7 @@ const fn mark(cell: Cell) -> (char, StyleRole) {
 /// about the node, lower if both see a failure, and lowest if neither does.
 const fn disagreement_rank(cell: Cell) -> u8 {
     match cell {
-        Cell::Well => 0,
+        Cell::Healthy => 0,
         Cell::Detected => 1,
         Cell::Alarm => 2,
         Cell::Gray => 3,
@@ -112,7 +112,7 @@ impl Status {
     /// Classifies a node that is running and connected.
     fn without_outage(run: &RunView<'_>, node: Address, monitor: Address, cell: Cell) -> Status {
         match cell {
-            Cell::Well => Status::Healthy,
+            Cell::Healthy => Status::Healthy,
             Cell::Detected => Status::Detected,
             Cell::Gray if is_gray_failure(run, node, monitor) => Status::Gray,
             Cell::Gray => Status::Undetected,
@@ -126,13 +126,13 @@ impl Status {
     const fn during_outage(cell: Cell) -> Status {
         match cell {
             Cell::Alarm | Cell::Detected => Status::Detected,
-            Cell::Well | Cell::Gray => Status::Undetected,
+            Cell::Healthy | Cell::Gray => Status::Undetected,
         }
     }
 
     const fn just_after_outage(cell: Cell) -> Status {
         match cell {
-            Cell::Well => Status::Healthy,
+            Cell::Healthy => Status::Healthy,
             Cell::Alarm | Cell::Gray | Cell::Detected => Status::Recovering,
         }
     }
@@ -152,7 +152,7 @@ impl Status {
     /// Returns the glyph and style role for this status.
     const fn mark(self) -> (char, StyleRole) {
         match self {
-            Status::Healthy | Status::Recovering => mark(Cell::Well),
+            Status::Healthy | Status::Recovering => mark(Cell::Healthy),
             Status::Undetected | Status::Gray => mark(Cell::Gray),
             Status::Detected => mark(Cell::Detected),
             Status::Masked | Status::FalseAlarm => mark(Cell::Alarm),
@@ -173,7 +173,7 @@ fn is_gray_failure(run: &RunView<'_>, node: Address, monitor: Address) -> bool {
 /// Returns whether a fault affects a node or its links, or affected them within the period
 /// `LATELY`.
 fn has_recent_fault(run: &RunView<'_>, node: Address) -> bool {
-    run.session.panel().truth().held_within(node, run.scene.now, LATELY)
+    run.session.oracles().truth().affected_within(node, run.snapshot.now, LATELY)
 }
 
 /// Describes a node's health in full: the clients' view, then a table with a row per monitor.
@@ -189,7 +189,7 @@ pub(super) fn node_rows<'a>(
     }
 
     let attempts = observed.users(node);
-    let clients_see_failures = attempts.find_ill();
+    let clients_see_failures = attempts.see_as_unhealthy();
     let style = if clients_see_failures { StyleRole::Failure } else { StyleRole::Text };
     let period = event_glyphs::format_exact(LATELY);
     let text = if attempts.all == 0 {
@@ -204,7 +204,7 @@ pub(super) fn node_rows<'a>(
     for (config, health) in observed.of(node) {
         let name = format!("{} {}", config.monitor, config.probe);
         let status = Status::classify(run, node, config.monitor, health.cell);
-        rows.push(table_row(options, &name, health, status, run.scene.now, size));
+        rows.push(table_row(options, &name, health, status, run.snapshot.now, size));
     }
     rows
 }
@@ -220,11 +220,11 @@ pub(super) fn monitor_rows<'a>(
         return Vec::new();
     };
 
-    let probe = format!("{}: {}", spec.probe.word(), spec.probe.says());
+    let probe = format!("{}: {}", spec.probe.name(), spec.probe.description());
     let mut rows = vec![name_value_row(options, "probe", StyleRole::Text, probe)];
     // Some probes depend on a mechanism that the user can switch off. Say so if it is off.
     if let Some(switch) = spec.probe.switch()
-        && run.scene.switches.iter().any(|(name, is_on)| *name == switch && !is_on)
+        && run.snapshot.switches.iter().any(|(name, is_on)| *name == switch && !is_on)
     {
         let text = format!("{}: pings only", mechanisms::setting_title(switch));
         rows.push(name_value_row(options, "disabled", StyleRole::Text, text));
@@ -232,11 +232,14 @@ pub(super) fn monitor_rows<'a>(
 
     rows.extend(monitor_table(run, options, monitor, size));
 
-    let interval =
-        format!("{}, timeout {}", event_glyphs::span(spec.every), event_glyphs::span(spec.timeout));
+    let interval = format!(
+        "{}, timeout {}",
+        event_glyphs::format_duration(spec.interval),
+        event_glyphs::format_duration(spec.timeout)
+    );
     rows.push(name_value_row(options, "interval", StyleRole::Text, interval));
-    let failed_probes = english::count(spec.misses, "failed probe");
-    let detection_time = event_glyphs::span(spec.within());
+    let failed_probes = english::count(spec.failure_threshold, "failed probe");
+    let detection_time = event_glyphs::format_duration(spec.within());
     let threshold = format!("after {failed_probes} in a row ({detection_time})");
     rows.push(name_value_row(options, "unhealthy", StyleRole::Text, threshold));
     rows
@@ -252,7 +255,7 @@ fn monitor_table<'a>(
 ) -> Vec<Row<'a>> {
     let observed = observed_health(run);
     let mut nodes = Vec::new();
-    for node in &run.scene.nodes {
+    for node in &run.snapshot.nodes {
         if let Some(health) = node_health(observed, node.address, monitor) {
             nodes.push((node.address, health));
         }
@@ -264,7 +267,7 @@ fn monitor_table<'a>(
         let attempts = observed.users(node);
         let name = format!("{:<4} {}/{}", node.to_string(), attempts.bad, attempts.all);
         let status = Status::classify(run, node, monitor, health.cell);
-        rows.push(table_row(options, &name, health, status, run.scene.now, size));
+        rows.push(table_row(options, &name, health, status, run.snapshot.now, size));
     }
     rows
 }
@@ -303,7 +306,7 @@ fn table_row<'a>(
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {name}"));
     row.tab(PROBE_COLUMN);
 
-    let is_reported_unhealthy = health.ill;
+    let is_reported_unhealthy = health.is_unhealthy;
     let (probe_style, probe_result) = if is_reported_unhealthy {
         (StyleRole::Candidate, "fail")
     } else {
@@ -355,7 +358,7 @@ pub(super) fn monitor_summary<'a>(
     let MonitorConfig { monitor, probe, .. } = *config;
     let observed = observed_health(run);
     let mut statuses = Vec::new();
-    for node in &run.scene.nodes {
+    for node in &run.snapshot.nodes {
         if let Some(health) = node_health(observed, node.address, monitor) {
             statuses
                 .push((node.address, Status::classify(run, node.address, monitor, health.cell)));

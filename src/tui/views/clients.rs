@@ -57,7 +57,7 @@ impl View for Clients {
         }
 
         let inner = draw_monitors(run, options, inner, buf, hits);
-        let client_count = run.scene.clients;
+        let client_count = run.snapshot.clients;
         if client_count == 0 {
             Row::new(options.theme)
                 .say(StyleRole::Muted, " this scenario has no clients")
@@ -120,7 +120,7 @@ fn register_row(
 
 /// Returns a client's pending and latest finished requests, newest first.
 pub(super) fn recent_requests(run: &RunView<'_>, client: Address) -> Vec<Operation> {
-    let history = run.session.panel().truth().history();
+    let history = run.session.oracles().truth().history();
     let is_from_client = |request: &&Operation| {
         let (sender, _serial) = request.call;
         sender == client
@@ -143,7 +143,7 @@ fn latest_requests_row<'a>(
     options: &ViewOptions<'a>,
     width: usize,
 ) -> Row<'a> {
-    let now = run.scene.now;
+    let now = run.snapshot.now;
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {client} "));
     row.tab(REQUEST_COLUMN);
 
@@ -176,7 +176,7 @@ fn latest_requests_row<'a>(
 
 /// Appends the outcome and latency of a finished request to `row`.
 pub(super) fn append_outcome(row: &mut Row<'_>, request: &Operation, run: &RunView<'_>) {
-    let Some((_, outcome)) = request.returned else {
+    let Some((_, outcome)) = request.response else {
         // The client gave up without a response.
         row.add(
             StyleRole::Failure,
@@ -205,14 +205,16 @@ fn latency_text(preposition: &str, request: &Operation, run: &RunView<'_>) -> St
     let measured =
         request.ended.and_then(|id| run.session.requests().newest(EventId(id.0 + 1)).next());
     match measured {
-        Some(measured) => format!(" {preposition} {}", event_glyphs::span(measured.latency)),
+        Some(measured) => {
+            format!(" {preposition} {}", event_glyphs::format_duration(measured.latency))
+        }
         None => String::new(),
     }
 }
 
 /// Appends how long a request has been pending.
 pub(super) fn append_pending(row: &mut Row<'_>, request: &Operation, now: Instant) {
-    let duration = event_glyphs::span(now.since(request.called_at));
+    let duration = event_glyphs::format_duration(now.since(request.called_at));
     row.add(StyleRole::Candidate, format!("… pending for {duration}"));
 }
 

@@ -47,11 +47,11 @@ fn draw_lines(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
     use tui_logger::{TuiLoggerLevelOutput, TuiLoggerWidget};
 
     TuiLoggerWidget::default()
-        .style_error(options.ink(StyleRole::Failure))
-        .style_warn(options.ink(StyleRole::Active))
-        .style_info(options.ink(StyleRole::Text))
-        .style_debug(options.ink(StyleRole::Muted))
-        .style_trace(options.ink(StyleRole::Muted))
+        .style_error(options.style(StyleRole::Failure))
+        .style_warn(options.style(StyleRole::Active))
+        .style_info(options.style(StyleRole::Text))
+        .style_debug(options.style(StyleRole::Muted))
+        .style_trace(options.style(StyleRole::Muted))
         .output_timestamp(None)
         .output_file(false)
         .output_line(false)

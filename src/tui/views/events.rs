@@ -269,7 +269,7 @@ fn is_notable(record: &Record) -> bool {
         | EventKind::Call(_) => false,
         // Of the delivered and dropped (`Withheld`) messages, list only control messages. Requests,
         // replies and probes are counted.
-        EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. } => {
+        EventKind::Delivered { detail, .. } | EventKind::Dropped { detail, .. } => {
             detail.kind.nature == MessageClass::Control
         }
         // List a node's timeout if a missing message caused it, since no other row shows that. Skip
@@ -283,7 +283,7 @@ fn is_notable(record: &Record) -> bool {
         EventKind::Noted(event) => is_notable_protocol_event(event),
         // List a request that the client gave up on, and a monitor's verdict on a node.
         EventKind::Client(report) => {
-            matches!(report, ClientReport::GaveUp { .. } | ClientReport::Judged { .. })
+            matches!(report, ClientReport::Abandoned { .. } | ClientReport::HealthChanged { .. })
         }
         // Every node boots at time zero, so only restarts are shown.
         EventKind::Booted => record.at > Instant::ZERO,
@@ -303,7 +303,7 @@ fn is_notable_protocol_event(event: &ProtocolEvent) -> bool {
         ProtocolEvent::Appended { .. }
         | ProtocolEvent::Prepared { .. }
         | ProtocolEvent::Decided { .. }
-        | ProtocolEvent::Holds(_)
+        | ProtocolEvent::ValueStored(_)
         | ProtocolEvent::Superseded(_)
         | ProtocolEvent::Stored { .. }
         | ProtocolEvent::Contained { .. } => false,
@@ -333,7 +333,7 @@ impl RoutineCounts {
                     self.messages += 1;
                 }
             }
-            EventKind::Withheld { why, .. } => {
+            EventKind::Dropped { why, .. } => {
                 self.dropped += 1;
                 if let DropReason::Fault(fault) = why {
                     self.dropped_by = Some(*fault);
@@ -369,7 +369,7 @@ impl RoutineCounts {
                 self.contained += 1;
                 self.contained_by = by;
             }
-            ProtocolEvent::Holds(_) | ProtocolEvent::Stored { .. } => self.store_updates += 1,
+            ProtocolEvent::ValueStored(_) | ProtocolEvent::Stored { .. } => self.store_updates += 1,
             ProtocolEvent::Appended { .. }
             | ProtocolEvent::Prepared { .. }
             | ProtocolEvent::Decided { .. } => self.log_updates += 1,
@@ -448,7 +448,7 @@ impl RoutineCounts {
     fn wordings(&self, itemised_counts: &[String]) -> [String; 3] {
         let period = match self.newest_at.since(self.oldest_at) {
             Span::ZERO => String::new(),
-            period => format!(" in {}", event_glyphs::span(period)),
+            period => format!(" in {}", event_glyphs::format_duration(period)),
         };
         let total = english::count(self.total() - self.dropped - self.contained, "routine event");
         [
@@ -482,7 +482,7 @@ impl Line<'_> {
 }
 
 fn finding_row<'a>(finding: &Milestone, options: &ViewOptions<'a>) -> Row<'a> {
-    let is_classified = matches!(finding.what, MilestoneEvent::Found(_, Severity::Failure, _));
+    let is_classified = matches!(finding.event, MilestoneEvent::Found(_, Severity::Failure, _));
     let (style, prefix) = match finding.kind() {
         // The description of this finding already starts with its failure class, so do not prefix
         // it with "failure: ".

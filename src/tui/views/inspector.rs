@@ -154,7 +154,7 @@ fn contents<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> Con
             Contents { name: format!("event {id}"), lines: record_lines(run, options, id) }
         }
         Selection::Nothing => {
-            let node = assessment::leaders(run.scene)
+            let node = assessment::leaders(run.snapshot)
                 .first()
                 .map_or(Address::Node(1), |leader| leader.address);
             // Ask for no log entries, so that the checks follow the state of the node directly.
@@ -211,7 +211,7 @@ fn state_row<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &NodeSnapsh
             options,
             "state",
             StyleRole::Active,
-            format!("{}, was {role}", state.word()),
+            format!("{}, was {role}", state.name()),
         ),
     }
 }
@@ -243,7 +243,9 @@ fn timer_rows<'a>(
         let title = timer_title(timer);
         let text = match inspection.node.process_state() {
             ProcessState::Paused => format!("{title}, paused"),
-            _ => format!("{title} in {}", event_glyphs::span(due.since(run.scene.now))),
+            _ => {
+                format!("{title} in {}", event_glyphs::format_duration(due.since(run.snapshot.now)))
+            }
         };
         rows.push(name_value_row(options, "timer", StyleRole::Text, text));
     }
@@ -258,7 +260,7 @@ fn shows_disk(run: &RunView<'_>, node: &NodeSnapshot) -> bool {
 }
 
 fn disk_row<'a>(options: &ViewOptions<'a>, node: &NodeSnapshot) -> Row<'a> {
-    let durability = node.durability().word();
+    let durability = node.durability().name();
     let text = match node.unsynced {
         0 => format!("{durability}, all synced"),
         writes => format!("{durability}, {writes} not synced yet"),
@@ -271,7 +273,7 @@ fn clock_row<'a>(options: &ViewOptions<'a>, node: &NodeSnapshot) -> Row<'a> {
     if node.clock_offset_us == 0 && node.clock_drift_ppm == 0 {
         return name_value_row(options, "clock", StyleRole::Text, "accurate");
     }
-    let offset = event_glyphs::span(Span(node.clock_offset_us.unsigned_abs()));
+    let offset = event_glyphs::format_duration(Span(node.clock_offset_us.unsigned_abs()));
     let direction = if node.clock_offset_us < 0 { "behind" } else { "ahead" };
     let drift = match node.clock_drift_ppm {
         0 => String::new(),
@@ -287,7 +289,10 @@ fn inbox_row<'a>(options: &ViewOptions<'a>, node: &NodeSnapshot) -> Option<Row<'
         (0, Span::ZERO) => return None,
         (queued, Span::ZERO) => format!("{queued} queued"),
         (queued, service_time) => {
-            format!("{queued} queued, each event takes {}", event_glyphs::span(service_time))
+            format!(
+                "{queued} queued, each event takes {}",
+                event_glyphs::format_duration(service_time)
+            )
         }
     };
     Some(name_value_row(options, "inbox", StyleRole::Active, text))
@@ -301,11 +306,12 @@ fn observation_rows<'a>(
 ) -> Vec<Row<'a>> {
     let mut rows = vec![heading(options, "what it can observe: the last messages")];
 
-    let last_messages = received_messages::last_words(run.session, &[node]);
+    let last_messages = received_messages::latest_messages(run.session, &[node]);
     let mut newest_first: Vec<_> = last_messages.iter().collect();
     newest_first.sort_by_key(|(_, message)| Reverse(message.at));
     for (from, message) in newest_first.into_iter().take(PEERS_MAX) {
-        let text = format!("{}, {}", message.says, event_glyphs::ago(run.scene.now, message.at));
+        let text =
+            format!("{}, {}", message.label, event_glyphs::ago(run.snapshot.now, message.at));
         rows.push(name_value_row(options, &format!("from {from}"), StyleRole::Text, text));
     }
     let unlisted = last_messages.len().saturating_sub(PEERS_MAX);
@@ -313,7 +319,7 @@ fn observation_rows<'a>(
         rows.push(name_value_row(options, "", StyleRole::Muted, format!("and {unlisted} more")));
     }
 
-    let peers = run.scene.nodes.iter().map(|peer| peer.address).filter(|peer| *peer != node);
+    let peers = run.snapshot.nodes.iter().map(|peer| peer.address).filter(|peer| *peer != node);
     let silent: Vec<Address> = peers.filter(|peer| !last_messages.contains_key(peer)).collect();
     if !silent.is_empty() {
         rows.push(name_value_row(
@@ -370,7 +376,7 @@ fn client_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, client: Address
         let (_, serial) = request.call;
         let mut row = Row::new(options.theme).say(StyleRole::Muted, format!(" #{serial:<6}"));
         if request.ended.is_none() {
-            clients::append_pending(&mut row, request, run.scene.now);
+            clients::append_pending(&mut row, request, run.snapshot.now);
             row.add(StyleRole::Text, run.session.rename(&format!(": {}", request.op)));
         } else {
             clients::append_outcome(&mut row, request, run);
@@ -388,7 +394,7 @@ fn link_rows<'a>(
     to: Address,
 ) -> Vec<Row<'a>> {
     let mut rows = Vec::new();
-    for link in run.scene.links.iter().filter(|link| link.from == from && link.to == to) {
+    for link in run.snapshot.links.iter().filter(|link| link.from == from && link.to == to) {
         let effect = if link.cut { "⊘ blocked" } else { "≈ degraded" };
         let fault = run.faults.iter().find(|(fault, _)| fault.id == link.fault);
         let spec = fault.map_or_else(String::new, |(fault, _)| format!(", {}", fault.spec));
@@ -399,11 +405,12 @@ fn link_rows<'a>(
         rows.push(name_value_row(options, "fault", StyleRole::Text, "none"));
     }
 
-    let flights = run.scene.flights.iter().filter(|flight| flight.from == from && flight.to == to);
+    let flights =
+        run.snapshot.flights.iter().filter(|flight| flight.from == from && flight.to == to);
     for flight in flights.take(IN_FLIGHT_MAX) {
-        let remaining = event_glyphs::span(flight.due.since(run.scene.now));
+        let remaining = event_glyphs::format_duration(flight.due.since(run.snapshot.now));
         let text =
-            format!("{} {}, arrives in {remaining}", flight.detail.kind.glyph, flight.detail);
+            format!("{} {}, arrives in {remaining}", flight.summary.kind.glyph, flight.summary);
         rows.push(name_value_row(options, "in flight", StyleRole::Message, text));
     }
 
@@ -419,13 +426,13 @@ fn dropped_rows<'a>(
 ) -> Vec<Row<'a>> {
     let mut rows = Vec::new();
     for record in run.session.newest_records().take(RECORDS_READ_MAX) {
-        let EventKind::Withheld { from: sender, detail, why } = record.what else { continue };
+        let EventKind::Dropped { from: sender, detail, why } = record.what else { continue };
         if sender != from || record.who != Some(to) {
             continue;
         }
 
         let name = message_label::name_without_value(&detail, None);
-        let ago = event_glyphs::ago(run.scene.now, record.at);
+        let ago = event_glyphs::ago(run.snapshot.now, record.at);
         let text = format!("✗ {name} {ago}: {}", event_glyphs::withheld(why));
         rows.push(name_value_row(options, "dropped", StyleRole::Lost, text));
         if rows.len() == DROPPED_MAX {
@@ -445,7 +452,7 @@ fn record_lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) -
 
     let (glyph, style) = event_glyphs::mark(record);
     let description = run.session.rename(&event_glyphs::describe(record, run.terminology()));
-    let time = format!("{}, {}", record.at, event_glyphs::ago(run.scene.now, record.at));
+    let time = format!("{}, {}", record.at, event_glyphs::ago(run.snapshot.now, record.at));
     let mut lines = vec![
         Line::plain(name_value_row(options, "event", style, format!("{glyph} {description}"))),
         Line::plain(name_value_row(options, "time", StyleRole::Text, time)),
@@ -504,7 +511,7 @@ fn check_and_setting_rows<'a>(
 
     let mut rows: Vec<Row<'a>> =
         verdicts.iter().map(|verdict| check_row(options, verdict, size)).collect();
-    for (switch, is_on) in &run.scene.switches {
+    for (switch, is_on) in &run.snapshot.switches {
         let text = if *is_on { "on" } else { "off" };
         let name = mechanisms::setting_title(switch);
         rows.push(verdict_row(options, &name, StyleRole::Muted, text.to_owned()));
@@ -515,7 +522,7 @@ fn check_and_setting_rows<'a>(
 fn check_row<'a>(options: &ViewOptions<'a>, verdict: &Verdict, size: Size) -> Row<'a> {
     // A check of severity `Deviation` looks for an anomaly instead of checking a guarantee. Report
     // it as "seen" or "not seen", since "held" would make no sense.
-    let is_anomaly = verdict.grade == Severity::Deviation;
+    let is_anomaly = verdict.severity == Severity::Deviation;
     let names = display_names::for_property(verdict.property);
     let name = if is_anomaly { names.violation } else { names.guarantee };
 
@@ -527,7 +534,7 @@ fn check_row<'a>(options: &ViewOptions<'a>, verdict: &Verdict, size: Size) -> Ro
         };
     }
 
-    let (glyph, style) = severity_glyph(verdict.grade);
+    let (glyph, style) = severity_glyph(verdict.severity);
     let state = if is_anomaly { "seen" } else { verdict.state.word() };
     let count = if verdict.count > 1 { format!(" ×{}", verdict.count) } else { String::new() };
     let time = verdict.at.map_or_else(String::new, |at| format!(" at {at}"));

@@ -53,7 +53,7 @@ pub(crate) fn with_heading(name: String, status: Option<&NodeRole>) -> Lifeline 
 fn role_style(status: &NodeRole) -> StyleRole {
     match status.role {
         _ if status.is_stale => StyleRole::Error,
-        role if role.leads() => StyleRole::Leader,
+        role if role.is_leading() => StyleRole::Leader,
         Role::Candidate | Role::PreCandidate => StyleRole::Title,
         _ => StyleRole::Muted,
     }

@@ -127,13 +127,13 @@ fn register_row(
 /// Control messages come first, and each class is ordered by arrival time. In a large cluster, a
 /// broadcast takes one row.
 fn flight_groups<'a>(run: &RunView<'a>) -> Vec<FlightGroup<'a>> {
-    let merges_broadcasts = run.scene.nodes.len() > MERGE_ABOVE_NODES;
+    let merges_broadcasts = run.snapshot.nodes.len() > MERGE_ABOVE_NODES;
     let mut groups: Vec<FlightGroup<'a>> = Vec::new();
     // The index in `groups` of the first message with each sender and glyph.
     // The glyph identifies the kind of message.
     let mut first_indices: SmallMap<(Address, char), usize> = SmallMap::new();
-    for flight in &run.scene.flights {
-        let key = (flight.from, flight.detail.kind.glyph);
+    for flight in &run.snapshot.flights {
+        let key = (flight.from, flight.summary.kind.glyph);
         let index = *first_indices.entry(key).or_insert(groups.len());
         let has_earlier_group = index < groups.len();
         if merges_broadcasts && has_earlier_group {
@@ -142,7 +142,7 @@ fn flight_groups<'a>(run: &RunView<'a>) -> Vec<FlightGroup<'a>> {
             groups.push(FlightGroup { first: flight, count: 1 });
         }
     }
-    groups.sort_by_key(|group| list_order(group.first.detail.kind.nature));
+    groups.sort_by_key(|group| list_order(group.first.summary.kind.nature));
     groups
 }
 
@@ -158,10 +158,10 @@ const fn list_order(class: MessageClass) -> u8 {
 /// Collects recently dropped messages, newest first, and counts duplicates.
 fn recent_losses(run: &RunView<'_>) -> Vec<Loss> {
     let mut losses: Vec<Loss> = Vec::new();
-    let now = run.scene.now;
+    let now = run.snapshot.now;
     let newest = run.session.newest_records().take(RECORDS_READ_MAX);
     for record in newest.take_while(|record| now.since(record.at) <= LOSS_DISPLAY_TIME) {
-        let EventKind::Withheld { from, detail, why } = record.what else { continue };
+        let EventKind::Dropped { from, detail, why } = record.what else { continue };
         let Some(to) = record.who else { continue };
         let same_loss = losses.iter_mut().find(|loss| {
             loss.from == from
@@ -221,12 +221,12 @@ fn flight_row<'a>(
     let position = if options.reduced_motion {
         length / 2
     } else {
-        glyph_position(flight, run.scene.now, length)
+        glyph_position(flight, run.snapshot.now, length)
     };
     let mut row = Row::new(options.theme)
         .say(StyleRole::Text, format!("{:>4} ", flight.from))
         .say(StyleRole::Muted, "─".repeat(position))
-        .say(StyleRole::Message, flight.detail.kind.glyph.to_string())
+        .say(StyleRole::Message, flight.summary.kind.glyph.to_string())
         .say(StyleRole::Muted, format!("{}▸", "─".repeat(length - 1 - position)))
         .say(StyleRole::Text, format!(" {} ", flight.to));
     let arrowhead_width = 1;
@@ -236,13 +236,16 @@ fn flight_row<'a>(
         row.add(StyleRole::Text, format!("and {}: ", english::count(group.count - 1, "other")));
     }
     let wordings = [
-        run.session.rename(&event_glyphs::message(&flight.detail)),
-        message_label::name_without_value(&flight.detail, None),
+        run.session.rename(&event_glyphs::message(&flight.summary)),
+        message_label::name_without_value(&flight.summary, None),
         String::new(),
     ];
     row.add(StyleRole::Message, styled_row::first_fit(wordings, width.saturating_sub(row.width())));
 
-    let arrival = format!(", arrives in {}", event_glyphs::span(flight.due.since(run.scene.now)));
+    let arrival = format!(
+        ", arrives in {}",
+        event_glyphs::format_duration(flight.due.since(run.snapshot.now))
+    );
     if row.width() + arrival.len() <= width {
         row.add(StyleRole::Muted, arrival);
     }

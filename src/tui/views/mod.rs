@@ -30,9 +30,6 @@ use view_inputs::{Pane, RunView, Selection, View, ViewOptions};
 
 use super::widgets::styled_row::Row;
 use super::widgets::theme::{StyleRole, Theme};
-#[doc(hidden)]
-pub use crate::compat::modules::tui_views::*;
-pub use crate::compat::moved::tui_views::*;
 use crate::english;
 use crate::lab::session::track_service_calls::Phase;
 use crate::lab::{Kind, Milestone, Session};
@@ -123,7 +120,7 @@ fn is_selected(options: &ViewOptions<'_>, target: Selection) -> bool {
 /// the services and the instances that are not on standby.
 pub(super) fn cluster_title(run: &RunView<'_>) -> String {
     let scenario = run.session.scenario();
-    let nodes = &run.scene.nodes;
+    let nodes = &run.snapshot.nodes;
     if let Some(services) = scenario.services() {
         let instances = nodes.iter().filter(|node| phase(run, node) != Phase::Standby).count();
         return format!(

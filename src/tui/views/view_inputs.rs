@@ -6,8 +6,6 @@ use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 
 use crate::causes::Chain;
-#[doc(hidden)]
-pub use crate::compat::types::tui_views_context::*;
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::oracles::Finding;
 use crate::sim::{Address, EventId, Span, Terminology, WorldSnapshot};
@@ -22,9 +20,9 @@ pub struct RunView<'a> {
     /// The session being viewed.
     pub session: &'a Session,
     /// A snapshot of the current world state.
-    pub scene: &'a WorldSnapshot,
+    pub snapshot: &'a WorldSnapshot,
     /// The oracles' findings that have been raised and not yet cleared.
-    pub standing: &'a [&'a Finding],
+    pub active_findings: &'a [&'a Finding],
     /// The faults injected so far, each with its status.
     pub faults: &'a [(Fault, FaultStatus)],
     /// The causal chains (fault → error → failure) that have been analysed so far, newest first.
@@ -32,19 +30,14 @@ pub struct RunView<'a> {
 }
 
 impl<'a> RunView<'a> {
-    /// Returns the protocol's names for its roles and counters.
-    pub fn words(&self) -> &'static Terminology {
-        self.terminology()
-    }
-
-    /// A plainer name for [`RunView::words`].
+    /// A plainer name for [`RunView::terminology`].
     pub(crate) fn terminology(&self) -> &'static Terminology {
-        &self.session.scenario().protocol.entry().words
+        &self.session.scenario().protocol.entry().terminology
     }
 
     /// Returns the oracles' findings that have been raised and not yet cleared.
     pub(crate) const fn active_findings(&self) -> &'a [&'a Finding] {
-        self.standing
+        self.active_findings
     }
 
     /// Returns whether the user may know of any fault. An exam hides the faults, because the
@@ -131,12 +124,12 @@ pub struct ViewOptions<'a> {
     /// Whether to draw messages as whole arrows instead of animating them.
     pub reduced_motion: bool,
     /// The least simulated time for which a message is visible. A faster one is drawn more slowly.
-    pub glow: Span,
+    pub min_visible_time: Span,
     /// The current playback state.
-    pub pace: PlaybackState,
+    pub playback: PlaybackState,
     /// Whether a lesson or talk question is awaiting an answer. If so, the overview hides anything
     /// that would reveal the answer.
-    pub asks: bool,
+    pub has_open_question: bool,
 }
 
 impl<'a> ViewOptions<'a> {
@@ -149,20 +142,20 @@ impl<'a> ViewOptions<'a> {
             event: None,
             scroll: 0,
             reduced_motion: false,
-            glow: GLOW,
-            pace: PlaybackState::default(),
-            asks: false,
+            min_visible_time: GLOW,
+            playback: PlaybackState::default(),
+            has_open_question: false,
         }
     }
 
     /// Returns whether a lesson or talk is asking a question, whose answer must stay hidden.
     pub(crate) const fn is_question_open(&self) -> bool {
-        self.asks
+        self.has_open_question
     }
 
     /// Returns the theme's style for a style role.
-    pub fn ink(&self, style: StyleRole) -> Style {
-        self.theme.ink(style)
+    pub fn style(&self, style: StyleRole) -> Style {
+        self.theme.style(style)
     }
 }
 

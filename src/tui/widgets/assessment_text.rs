@@ -11,7 +11,7 @@ use crate::lab::assessment::{
     Outage, Requests, Sign, properties,
 };
 use crate::lab::session::request_log::Counts;
-use crate::lab::text::durations::{instant, span};
+use crate::lab::text::durations::{format_duration, instant};
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::text::findings;
 use crate::oracles::display_names::{self, FailureClass};
@@ -84,12 +84,12 @@ fn describe_finding(
     let at = when(run, finding.at);
     let age = run.ago(finding.at);
     let detail = match ended {
-        Some(end) => format!("for {}, {OVER}", span(end.since(finding.at))),
+        Some(end) => format!("for {}, {OVER}", format_duration(end.since(finding.at))),
         None if is_over => format!("at {at}, {OVER}"),
         // A breach of a safety invariant is given a time, and other findings a duration.
         None if finding.grade == Severity::Breach => format!("at {at}"),
         None if age < Span::millis(1) => "just began".to_owned(),
-        None => format!("for {} so far", span(age)),
+        None => format!("for {} so far", format_duration(age)),
     };
     let mut details = vec![detail];
     if is_over {
@@ -117,7 +117,7 @@ fn describe_outage(run: &Assessment<'_>, outage: &Outage) -> Description {
         Outage::QuorumLost => Description::new("quorum lost", voters(run)),
         Outage::Service(name) => Description::new("service down", [name.clone()]),
         Outage::Coordinator(node) => {
-            let terminology = &run.session.scenario().protocol.entry().words;
+            let terminology = &run.session.scenario().protocol.entry().terminology;
             let role = terminology.role(Role::Coordinator);
             Description::new(format!("{role} down"), [node.to_string()])
         }
@@ -293,5 +293,5 @@ pub(crate) fn observation(noticed: &Noticed) -> String {
 
 /// Formats how long after the fault took effect it was noticed.
 pub(crate) fn delay(fault: &AssessedFault, noticed: &Noticed) -> String {
-    span(noticed.at.since(fault.onset))
+    format_duration(noticed.at.since(fault.onset))
 }

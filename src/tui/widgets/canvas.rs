@@ -1,7 +1,7 @@
 //! A canvas that draws text and boxes, clipped to an area.
 //!
 //! Text passes through `Theme::substitute_names`, which replaces IDs such as `n7` with display
-//! names. `Theme::ink` gives the style for a `StyleRole`.
+//! names. `Theme::style` gives the style for a `StyleRole`.
 
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
@@ -52,7 +52,7 @@ pub struct Canvas<'a> {
 
 impl Canvas<'_> {
     fn style(&self, style: StyleRole) -> Style {
-        Style::reset().patch(self.theme.ink(StyleRole::Text)).patch(self.theme.ink(style))
+        Style::reset().patch(self.theme.style(StyleRole::Text)).patch(self.theme.style(style))
     }
 
     /// Writes text and returns the column after it. Text that does not fit ends at a word boundary.

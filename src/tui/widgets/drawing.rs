@@ -10,7 +10,7 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Clears an area and fills it with the theme's background.
 pub(crate) fn clear_area(theme: &Theme, area: Rect, buf: &mut Buffer) {
-    cells::clear(buf, area, theme.ink(StyleRole::Text));
+    cells::clear(buf, area, theme.style(StyleRole::Text));
 }
 
 /// Draws an empty box centred in `area` and returns its inner area.
@@ -25,7 +25,7 @@ pub(crate) fn draw_centred_box(
     let width = Constraint::Length(width.min(area.width));
     let area = area.centered(width, Constraint::Length(height.min(area.height)));
     clear_area(theme, area, buf);
-    let block = Block::bordered().title(title).border_style(theme.ink(StyleRole::Accent));
+    let block = Block::bordered().title(title).border_style(theme.style(StyleRole::Accent));
     let inner = block.inner(area);
     block.render(area, buf);
     inner

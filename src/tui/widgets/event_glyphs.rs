@@ -6,7 +6,7 @@
 
 use super::theme::StyleRole;
 use crate::lab::Session;
-pub use crate::lab::text::durations::{ago, instant, of, span, waits};
+pub(crate) use crate::lab::text::durations::{ago, format_duration, instant};
 pub use crate::lab::text::fault_descriptions::{fault, group};
 pub(crate) use crate::lab::text::trace_record::gave_up_label;
 pub use crate::lab::text::trace_record::{describe, message, plain, withheld};
@@ -21,20 +21,22 @@ pub fn mark(record: &Record) -> (char, StyleRole) {
         // Use a neutral dot for messages, because a message's own glyph could be mistaken for an
         // error or a fault in the event list.
         EventKind::Sent { .. } | EventKind::Delivered { .. } => ('·', StyleRole::Message),
-        EventKind::Withheld { .. } => ('✗', StyleRole::Lost),
+        EventKind::Dropped { .. } => ('✗', StyleRole::Lost),
         EventKind::Forgot { .. } => ('✗', StyleRole::Active),
-        EventKind::Injected(_) | EventKind::Pulled { .. } => ('▲', StyleRole::Active),
+        EventKind::Injected(_) | EventKind::PrimitiveApplied { .. } => ('▲', StyleRole::Active),
         EventKind::Healed(_) | EventKind::Switched { .. } => ('▲', StyleRole::Healed),
-        EventKind::Life(process_state) => life_mark(*process_state),
+        EventKind::StateChanged(process_state) => life_mark(*process_state),
         EventKind::Noted(ProtocolEvent::Role { role, .. }) => role_mark(*role),
-        EventKind::Noted(ProtocolEvent::Suspects(_) | ProtocolEvent::Buries(_)) => {
+        EventKind::Noted(ProtocolEvent::Suspects(_) | ProtocolEvent::DeclaredDead(_)) => {
             ('?', StyleRole::Candidate)
         }
         EventKind::Noted(ProtocolEvent::Contained { .. }) => ('▣', StyleRole::Contained),
         EventKind::Client(ClientReport::Returned { .. }) => ('✓', StyleRole::Healthy),
-        EventKind::Client(ClientReport::GaveUp { .. }) => ('✗', StyleRole::Failure),
-        EventKind::Client(ClientReport::Judged { healthy: true, .. }) => ('⚑', StyleRole::Healthy),
-        EventKind::Client(ClientReport::Judged { healthy: false, .. }) => {
+        EventKind::Client(ClientReport::Abandoned { .. }) => ('✗', StyleRole::Failure),
+        EventKind::Client(ClientReport::HealthChanged { healthy: true, .. }) => {
+            ('⚑', StyleRole::Healthy)
+        }
+        EventKind::Client(ClientReport::HealthChanged { healthy: false, .. }) => {
             ('⚑', StyleRole::Candidate)
         }
         _ => ('·', StyleRole::Muted),

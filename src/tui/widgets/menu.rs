@@ -37,14 +37,14 @@ pub(crate) fn draw(
     for (row, index) in (0..).zip(viewport.range()) {
         let style = if index == selected { StyleRole::Selection } else { StyleRole::Text };
         let item = theme.substitute_names(&items[index]);
-        put(buf, inner, row, &clip(&item, usize::from(inner.width)), theme.ink(style));
+        put(buf, inner, row, &clip(&item, usize::from(inner.width)), theme.style(style));
         rows.push((Rect { y: inner.y + row, height: 1, ..inner }, index));
     }
-    put(buf, inner, viewport.shown as u16, &viewport.hint(), theme.ink(StyleRole::Muted));
+    put(buf, inner, viewport.shown as u16, &viewport.hint(), theme.style(StyleRole::Muted));
 
     let border = Rect { y: inner.bottom(), height: 1, ..inner };
     if note.width() <= inner.width.into() {
-        put(buf, border, 0, note, theme.ink(StyleRole::Accent));
+        put(buf, border, 0, note, theme.style(StyleRole::Accent));
     }
     rows
 }

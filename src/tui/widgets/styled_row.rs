@@ -96,7 +96,7 @@ impl<'a> Row<'a> {
         let mut x = area.x;
         for (style, text) in &self.spans {
             let room = usize::from(area.x + width - x);
-            x = cells::write(buf, (x, area.y), text, room, self.theme.ink(*style));
+            x = cells::write(buf, (x, area.y), text, room, self.theme.style(*style));
         }
         x
     }
@@ -109,7 +109,7 @@ impl<'a> Row<'a> {
         }
         // Earlier content, such as a dim border, must not affect the text.
         let place = Rect { width: area.width.min(self.width as u16), height: 1, ..area };
-        cells::paint(buf, place, Style::reset().patch(self.theme.ink(StyleRole::Text)));
+        cells::paint(buf, place, Style::reset().patch(self.theme.style(StyleRole::Text)));
         if self.width <= usize::from(area.width) {
             self.write(area, area.width, buf);
             return;
@@ -249,14 +249,14 @@ pub fn rows(area: Rect) -> impl Iterator<Item = Rect> {
 /// Overwrites one cell with a glyph in the given style.
 pub fn glyph(at: (u16, u16), glyph: char, style: StyleRole, theme: &Theme, buf: &mut Buffer) {
     if let Some(cell) = buf.cell_mut(at) {
-        let background = Style::reset().patch(theme.ink(StyleRole::Text));
-        cell.set_char(glyph).set_style(background.patch(theme.ink(style)));
+        let background = Style::reset().patch(theme.style(StyleRole::Text));
+        cell.set_char(glyph).set_style(background.patch(theme.style(style)));
     }
 }
 
 /// Highlights `area` with the selection style.
 pub fn select(area: Rect, theme: &Theme, buf: &mut Buffer) {
-    buf.set_style(area.intersection(buf.area), theme.ink(StyleRole::Selection));
+    buf.set_style(area.intersection(buf.area), theme.style(StyleRole::Selection));
 }
 
 /// Formats a simulated time, labelled as such: `t=12.345s simulated`.

@@ -12,8 +12,6 @@ use ratatui::style::{Color, Modifier, Style};
 use ron::extensions::Extensions;
 use serde::Deserialize;
 
-#[doc(hidden)]
-pub use crate::compat::types::tui_widgets_theme::*;
 use crate::lab::Names;
 use crate::sim::event_and_timer_text::shorten_surge_ids;
 
@@ -194,7 +192,7 @@ impl Theme {
     /// Removes all colours but keeps modifiers such as bold and dim. Used for `NO_COLOR`.
     #[must_use]
     pub fn without_colour(mut self) -> Theme {
-        let background = self.ink(StyleRole::Text).bg;
+        let background = self.style(StyleRole::Text).bg;
         for style in &mut self.styles {
             // If a style had its own background colour, use reverse video so that it still stands
             // out.
@@ -233,20 +231,13 @@ impl Theme {
         self
     }
 
-    /// Replaces IDs in `text` with display names: node IDs (`n7` becomes `db`) and, in a service
-    /// graph, key IDs (which become request types). This is applied to all drawn text. Call it
-    /// before wrapping text, because a name can be wider than the ID.
-    pub fn tell<'a>(&self, text: impl Into<Cow<'a, str>>) -> Cow<'a, str> {
-        self.substitute_names(text)
-    }
-
-    /// A plainer name for [`Theme::tell`].
+    /// A plainer name for [`Theme::substitute_names`].
     pub(crate) fn substitute_names<'a>(&self, text: impl Into<Cow<'a, str>>) -> Cow<'a, str> {
         let text = shorten_surge_ids(text.into());
         if self.names.is_empty() {
             return text;
         }
-        self.names.tell(&self.names.name_requests(&text)).into()
+        self.names.substitute_names(&self.names.name_requests(&text)).into()
     }
 
     /// Names the up and down arrow keys. Their ASCII fallback, `^d`, would read as Ctrl-d.
@@ -255,7 +246,7 @@ impl Theme {
     }
 
     /// Returns the style for a role.
-    pub fn ink(&self, style: StyleRole) -> Style {
+    pub fn style(&self, style: StyleRole) -> Style {
         self.styles[style as usize]
     }
 
@@ -385,9 +376,9 @@ mod tests {
         for (name, _) in THEMES {
             let theme = Theme::named(name).expect("it is in the list");
             let [fault, error, failure, good] =
-                [Active, Error, Failure, Leader].map(|it| theme.ink(it).fg);
+                [Active, Error, Failure, Leader].map(|it| theme.style(it).fg);
             assert_eq!(
-                [Dormant, Down, Paused, Lost].map(|it| theme.ink(it).fg),
+                [Dormant, Down, Paused, Lost].map(|it| theme.style(it).fg),
                 [fault; 4],
                 "{name}"
             );
@@ -402,7 +393,7 @@ mod tests {
         for (name, _) in THEMES {
             let theme = Theme::named(name).expect("it is in the list").with_few_colours();
             for role in [Text, Muted, Border, Healed, Future, Active, Error, Failure] {
-                let Some(Color::Indexed(index)) = theme.ink(role).fg else { continue };
+                let Some(Color::Indexed(index)) = theme.style(role).fg else { continue };
                 let is_grey = matches!(index, 16 | 59 | 102 | 145 | 188 | 231..);
                 assert_ne!(is_grey, matches!(role, Active | Error | Failure), "{name} {role:?}");
             }
@@ -420,7 +411,7 @@ mod tests {
     fn important_roles_differ_from_plain_text_without_colour() {
         for (name, _) in THEMES {
             let theme = Theme::named(name).expect("it is in the list").without_colour();
-            let plain = theme.ink(StyleRole::Text);
+            let plain = theme.style(StyleRole::Text);
             for style in [
                 StyleRole::Selection,
                 StyleRole::Accent,
@@ -428,9 +419,9 @@ mod tests {
                 StyleRole::Failure,
                 StyleRole::Past,
             ] {
-                assert_ne!(theme.ink(style), plain, "{name} {style:?}");
+                assert_ne!(theme.style(style), plain, "{name} {style:?}");
             }
-            assert!(StyleRole::ALL.iter().all(|style| theme.ink(*style).fg.is_none()), "{name}");
+            assert!(StyleRole::ALL.iter().all(|style| theme.style(*style).fg.is_none()), "{name}");
         }
     }
 }

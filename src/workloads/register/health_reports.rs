@@ -34,7 +34,7 @@ impl RegisterClient {
         let Some(monitors) = &self.monitors else { return };
         out.note(ClientReport::Saw(sample));
         for monitor in monitors {
-            out.say(*monitor, HealthMessage::Saw(sample));
+            out.send_health_report(*monitor, HealthMessage::Saw(sample));
         }
     }
 

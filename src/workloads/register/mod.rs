@@ -28,8 +28,8 @@ use crate::mechanisms::rules::MATCHING_REPLIES;
 use crate::sim::client::DELETED;
 use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, Asks, CallEvent, CallId, Calls, Client, ClientEvent, ClientOutbox, ClientReport,
-    ClientTimer, Decision, DecisionKind, Instant, Op, Outcome, Span,
+    Address, CallEvent, CallId, Client, ClientEvent, ClientOutbox, ClientReport, ClientTimer,
+    Decision, DecisionKind, Instant, Op, Outcome, Recipients, RequestRouting, Span,
 };
 
 mod circuits;
@@ -121,7 +121,7 @@ pub struct RegisterClient {
     /// Monitors that receive the outcome of each attempt, or `None` if monitoring is disabled.
     monitors: Option<Vec<Address>>,
     /// Which nodes a request is sent to, and how many matching responses it needs.
-    call_policy: Calls,
+    call_policy: RequestRouting,
     /// Whether the client trusts the first response, although the protocol requires more.
     trusts_first: bool,
     open: SmallMap<u32, OpenRequest>,
@@ -153,9 +153,9 @@ impl RegisterClient {
             extra_requests: 0,
             start: spec.start,
             serial: 0,
-            rotation: Rotation::new(node_count, spec.pick, false),
+            rotation: Rotation::new(node_count, spec.routing, false),
             monitors: None,
-            call_policy: Calls::default(),
+            call_policy: RequestRouting::default(),
             trusts_first: false,
             open: SmallMap::new(),
             responses: SmallMap::new(),
@@ -165,7 +165,7 @@ impl RegisterClient {
     /// Sets which nodes a request is sent to and how many matching responses it needs, as the
     /// protocol requires.
     #[must_use]
-    pub fn calling(mut self, calls: Calls) -> RegisterClient {
+    pub fn calling(mut self, calls: RequestRouting) -> RegisterClient {
         self.call_policy = calls;
         self
     }
@@ -256,7 +256,7 @@ impl RegisterClient {
         };
         let Some(to) = self.acquire_permit(target, attempts_started, call, out) else {
             // Every circuit refuses. `Spared` records that a mechanism suppressed the attempt.
-            out.note(ClientReport::Spared { call, by: "circuit breaker" });
+            out.note(ClientReport::Suppressed { call, by: "circuit breaker" });
             return self.attempt_failed(serial, out);
         };
         let Some(request) = self.open.get_mut(&serial) else { return };
@@ -280,10 +280,10 @@ impl RegisterClient {
     /// Returns whether an attempt goes to every node. Some protocols broadcast only retries, so it
     /// depends on the number of attempts so far, not counting redirects.
     fn is_broadcast(&self, attempts: u16) -> bool {
-        match self.call_policy.asks {
-            Asks::One => false,
-            Asks::OneThenAll => attempts > 1,
-            Asks::All => true,
+        match self.call_policy.recipients {
+            Recipients::One => false,
+            Recipients::OneThenAll => attempts > 1,
+            Recipients::All => true,
         }
     }
 
@@ -394,7 +394,7 @@ impl RegisterClient {
             }
             Err(NoMore::Budget) => {
                 let call = CallId { client: self.me, serial, attempt: request.transmission };
-                out.note(ClientReport::Spared { call, by: "retry budget" });
+                out.note(ClientReport::Suppressed { call, by: "retry budget" });
                 self.give_up(serial, out);
             }
             Err(NoMore::Attempts) => self.give_up(serial, out),
@@ -424,7 +424,7 @@ impl RegisterClient {
     fn give_up(&mut self, serial: u32, out: &mut ClientOutbox) {
         if let Some(request) = self.close(serial, out) {
             let call = CallId { client: self.me, serial, attempt: request.transmission };
-            out.note(ClientReport::GaveUp { call, op: request.op });
+            out.note(ClientReport::Abandoned { call, op: request.op });
         }
     }
 
@@ -440,7 +440,7 @@ impl RegisterClient {
 
 /// Returns the timer that limits the current attempt of a request.
 const fn attempt_timeout(serial: u32) -> ClientTimer {
-    ClientTimer::Patience { serial }
+    ClientTimer::AttemptTimeout { serial }
 }
 
 /// Returns the range for the time until the next request: 0.5 to 1.5 times the mean.
@@ -468,7 +468,7 @@ impl Client for RegisterClient {
                 }
             }
             // An attempt has timed out.
-            ClientEvent::Timeout(ClientTimer::Patience { serial }) => {
+            ClientEvent::Timeout(ClientTimer::AttemptTimeout { serial }) => {
                 self.report_timeout(serial, out);
                 self.attempt_failed(serial, out);
             }
@@ -483,7 +483,9 @@ impl Client for RegisterClient {
             }
             ClientEvent::Timeout(ClientTimer::Probe { .. }) => {}
             // A monitor reports a node's health.
-            ClientEvent::Heard { aside: report, .. } => self.rotation.hear(report, out.now()),
+            ClientEvent::HealthReport { aside: report, .. } => {
+                self.rotation.apply_health_report(report, out.now())
+            }
             ClientEvent::Answer { from, call, outcome } => {
                 self.on_response(from, call, outcome, out);
             }

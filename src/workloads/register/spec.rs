@@ -34,8 +34,8 @@ pub struct RegisterSpec {
     /// Settings of the circuit breaker, if enabled.
     pub breaker: BreakerSpec,
     /// How the node for a request's first attempt is selected.
-    #[serde(rename(deserialize = "routing"), alias = "pick")]
-    pub pick: EndpointPolicy,
+    #[serde(alias = "pick")]
+    pub routing: EndpointPolicy,
 }
 
 impl Default for RegisterSpec {
@@ -56,7 +56,7 @@ impl Default for RegisterSpec {
             },
             retry_budget_percent: 10,
             breaker: BreakerSpec::default(),
-            pick: EndpointPolicy::Favourite,
+            routing: EndpointPolicy::Sticky,
         }
     }
 }

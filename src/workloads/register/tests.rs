@@ -93,7 +93,7 @@ fn next_request_goes_to_the_node_that_responded() {
     let mut harness = Harness::new(&writer(), true);
     let (_, call, op) = harness.call();
     assert_eq!(harness.notes(), [ClientReport::Called { call, op }]);
-    assert!(harness.armed(ClientTimer::Patience { serial: 1 }).is_some());
+    assert!(harness.armed(ClientTimer::AttemptTimeout { serial: 1 }).is_some());
     harness.answer(3, call, Outcome::Written);
     let returned = ClientReport::Returned { call, op, outcome: Outcome::Written };
     assert_eq!(harness.notes(), [returned]);
@@ -117,14 +117,14 @@ fn redirects_are_followed_immediately_up_to_the_hop_limit() {
         call = again;
     }
     harness.answer(1, call, Outcome::Redirect(Some(node(2))));
-    assert_eq!(harness.notes(), [ClientReport::GaveUp { call, op }]);
+    assert_eq!(harness.notes(), [ClientReport::Abandoned { call, op }]);
 }
 
 #[test]
 fn redirect_for_an_abandoned_attempt_is_ignored() {
     let mut harness = Harness::new(&writer(), true);
     let (_, call, _) = harness.call();
-    harness.fire(ClientTimer::Patience { serial: 1 });
+    harness.fire(ClientTimer::AttemptTimeout { serial: 1 });
     harness.answer(1, call, Outcome::Redirect(Some(node(2))));
     assert!(harness.effects.is_empty(), "it waits to try again and looks at no old redirect");
     harness.fire(ClientTimer::Retry { serial: 1 });
@@ -136,7 +136,7 @@ fn redirect_for_an_abandoned_attempt_is_ignored() {
 fn response_to_an_earlier_attempt_completes_the_request() {
     let mut harness = Harness::new(&writer(), true);
     let (_, call, op) = harness.call();
-    harness.fire(ClientTimer::Patience { serial: 1 });
+    harness.fire(ClientTimer::AttemptTimeout { serial: 1 });
     harness.fire(ClientTimer::Retry { serial: 1 });
     assert_eq!(harness.sent().map(|(_, call, _)| call.attempt), Some(2));
     harness.answer(1, call, Outcome::Written);
@@ -149,7 +149,7 @@ fn timeout_retries_at_another_node_with_backoff() {
     let (first, _, _) = harness.call();
     let mut asked = vec![first];
     for longest in [50, 100] {
-        harness.fire(ClientTimer::Patience { serial: 1 });
+        harness.fire(ClientTimer::AttemptTimeout { serial: 1 });
         assert_eq!(harness.sent(), None);
         let wait = harness.armed(ClientTimer::Retry { serial: 1 });
         assert_eq!(wait, Some(Span::ZERO..=Span::millis(longest)));
@@ -165,8 +165,8 @@ fn concurrent_failures_advance_the_preferred_node_once() {
     let mut harness = Harness::new(&writer(), true);
     let (first, _, _) = harness.call();
     harness.call();
-    harness.fire(ClientTimer::Patience { serial: 1 });
-    harness.fire(ClientTimer::Patience { serial: 2 });
+    harness.fire(ClientTimer::AttemptTimeout { serial: 1 });
+    harness.fire(ClientTimer::AttemptTimeout { serial: 2 });
     let (next, _) = harness.client.rotation.choose(Instant::ZERO);
     assert_eq!(next, node(first.node().expect("a node") % 3 + 1));
 }
@@ -176,14 +176,14 @@ fn request_is_abandoned_after_the_last_attempt_or_the_deadline() {
     let retry = RetrySpec::Fixed { wait: Span::millis(5), attempts: 2 };
     let mut harness = Harness::new(&RegisterSpec { retry, ..writer() }, true);
     let (_, call, op) = harness.call();
-    harness.fire(ClientTimer::Patience { serial: 1 });
+    harness.fire(ClientTimer::AttemptTimeout { serial: 1 });
     harness.fire(ClientTimer::Retry { serial: 1 });
-    harness.fire(ClientTimer::Patience { serial: 1 });
+    harness.fire(ClientTimer::AttemptTimeout { serial: 1 });
     let second = CallId { attempt: 2, ..call };
-    assert_eq!(harness.notes(), [ClientReport::GaveUp { call: second, op }]);
+    assert_eq!(harness.notes(), [ClientReport::Abandoned { call: second, op }]);
     let (_, call, op) = harness.call();
     harness.fire(ClientTimer::Deadline { serial: 2 });
-    assert_eq!(harness.notes(), [ClientReport::GaveUp { call, op }]);
+    assert_eq!(harness.notes(), [ClientReport::Abandoned { call, op }]);
     assert_eq!(harness.client.open(), 0);
     harness.answer(1, call, Outcome::Written);
     assert!(harness.effects.is_empty(), "what comes after that is not heard");
@@ -199,7 +199,7 @@ fn only_one_attempt_is_made_without_retries() {
     let (to, again, _) = harness.sent().expect("a redirect is no failure");
     assert_eq!(to, node(3));
     harness.answer(3, again, Outcome::Redirect(None));
-    assert_eq!(harness.notes(), [ClientReport::GaveUp { call: again, op }]);
+    assert_eq!(harness.notes(), [ClientReport::Abandoned { call: again, op }]);
 }
 
 #[test]

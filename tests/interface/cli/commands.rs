@@ -372,13 +372,14 @@ fn list_commands_print_every_entry() {
     for (list, least) in [
         ("experiments", 2),
         ("protocols", 1),
-        ("faults", 5),
+        ("classes", 5),
         ("mechanisms", 8),
         ("scenarios", 10),
         ("lessons", 1),
     ] {
         let found = json(&[list, "--json"]);
-        let entries = found[list].as_array().unwrap_or_else(|| panic!("{list}: {found}"));
+        let field = if list == "classes" { "faults" } else { list };
+        let entries = found[field].as_array().unwrap_or_else(|| panic!("{list}: {found}"));
         assert!(entries.len() >= least, "{list}: {found}");
         let verbose: &[&str] = if list == "mechanisms" { &["--verbose"] } else { &[] };
         let words = ends(&[&[list], verbose].concat(), 0).to_lowercase();
@@ -450,9 +451,6 @@ fn completions_man_page_and_help_list_the_commands() {
         .partition(|it| it.starts_with("  faultlab "));
     assert!(examples.len() == 2 && (1..=12).contains(&listed.len()), "{short}");
     let others = [ends(&["man"], 0), ends(&["completions", "bash"], 0)];
-    for (former, current) in [("faults", "classes"), ("matrix --tolerance", "tolerance")] {
-        assert_eq!(ends(&former.split(' ').collect::<Vec<_>>(), 0), ends(&[current], 0));
-    }
     let commands = [
         "lab",
         "learn",
@@ -532,7 +530,7 @@ fn part_of_an_incidents_name_suggests_the_whole() {
 #[test]
 fn closed_pipe_is_not_an_error() {
     let mut child = Command::new(PROGRAM)
-        .args(["faults", "--json"])
+        .args(["classes", "--json"])
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()

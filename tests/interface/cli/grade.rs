@@ -83,7 +83,7 @@ fn token(seed: u64) -> String {
 }
 
 fn reason(replay: &Replay, talk: &str) -> Option<String> {
-    mark(replay, &former_talk(talk).homework.unwrap()).unwrap().lacks
+    mark(replay, &former_talk(talk).homework.unwrap()).unwrap().failure_reason
 }
 
 /// Plays the homework of `silence`: turns `read_index` off at 1 s, and partitions the leader at
@@ -141,13 +141,16 @@ fn a_corrupt_read_is_no_stale_read_however_long_the_run() {
     let homework =
         Homework { expect: homework("silence").expect[..1].to_vec(), ..homework("silence") };
     // Now and then, this core turns a value into one that was overwritten.
-    let fault = FaultSpec::WrongCore { node: Target::Leader, rate: Rate::ALWAYS };
+    let fault = FaultSpec::FaultyCore { node: Target::Leader, rate: Rate::ALWAYS };
     let core = RunCommand::Inject { fault, heal_after: None };
     for millis in [1_500, 30_000] {
         let run = play(&homework.scenario, 1, std::slice::from_ref(&core), millis);
         let marked = mark(&run, &homework).unwrap();
-        assert!(marked.broke.contains(&"linearizable"), "{marked:?}");
-        assert!(marked.lacks.unwrap().contains("requires a stale read"), "after {millis} ms");
+        assert!(marked.violated.contains(&"linearizable"), "{marked:?}");
+        assert!(
+            marked.failure_reason.unwrap().contains("requires a stale read"),
+            "after {millis} ms"
+        );
     }
 }
 
@@ -221,11 +224,11 @@ fn a_copy_is_flagged_even_after_a_trivial_edit() {
     longer.advance_to(Instant(4_000_000), u64::MAX);
     let copies = [
         ada.clone(),
-        edited(&|copy| copy.acts[1].0.0 += 1),
-        edited(&|copy| copy.acts[1].0.0 += 50_000),
+        edited(&|copy| copy.commands[1].0.0 += 1),
+        edited(&|copy| copy.commands[1].0.0 += 50_000),
         edited(&|copy| copy.seed += 1),
         edited(&|copy| copy.clock.0 += 1),
-        edited(&|copy| (copy.digest.0, copy.acts[1].0) = (1, Instant(1_200_000))),
+        edited(&|copy| (copy.digest.0, copy.commands[1].0) = (1, Instant(1_200_000))),
         // These were opened and saved again, so they match their own recordings.
         solve_silence(1_100_001),
         Replay::of(&longer),
@@ -239,7 +242,7 @@ fn a_copy_is_flagged_even_after_a_trivial_edit() {
     }
 
     // No action of this run is at Ada's time, although both are close.
-    let mut similar = edited(&|run| run.acts.iter_mut().for_each(|(at, _)| at.0 += 300));
+    let mut similar = edited(&|run| run.commands.iter_mut().for_each(|(at, _)| at.0 += 300));
     similar = Replay::of(&similar.reopen().unwrap().session);
     assert!(!grade_runs(&[&ada, &similar], &[]).out.contains("same run"));
 
@@ -334,7 +337,8 @@ pub(super) fn stale_read() -> Replay {
     // It depends on the seed whether a client is still reading at the old leader.
     let mut runs =
         (1..6).map(|seed| play("steady", seed, &[read_index_off(), keys('8', 'c')], 2_500));
-    runs.find(|it| mark(it, &homework("silence")).unwrap().broke.contains(&"linearizable")).unwrap()
+    runs.find(|it| mark(it, &homework("silence")).unwrap().violated.contains(&"linearizable"))
+        .unwrap()
 }
 
 #[test]
@@ -353,13 +357,13 @@ fn no_single_fault_and_no_two_digits_solve_a_builtin_homework() {
         let commands: Vec<_> =
             pressed.iter().map(|(digit, letter)| keys(*digit, *letter)).collect();
         let passed = exercises.iter().filter(|it| {
-            mark(&play(&it.scenario, 1, &commands, 7_000), it).unwrap().lacks.is_none()
+            mark(&play(&it.scenario, 1, &commands, 7_000), it).unwrap().failure_reason.is_none()
         });
         solved.extend(passed.map(|it| format!("{pressed:?}: {}", it.task)));
     }
     assert_eq!(solved, [""; 0]);
     // This run is on `steady`, on which 0.4.0 set the exercise.
-    assert_eq!(mark(&stale_read(), &exercises[1]).unwrap().lacks, None);
+    assert_eq!(mark(&stale_read(), &exercises[1]).unwrap().failure_reason, None);
 }
 
 #[test]

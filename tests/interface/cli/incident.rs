@@ -112,21 +112,9 @@ fn each_figure_of_facebook_has_one_value() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn settings_of_the_earlier_facebook_model_run_that_model() {
-    let run = |what, setting| {
-        let output =
-            faultlab(&["run", what, "--seed=1", "--until=20s", "--json", "--set", setting]);
-        let result: serde_json::Value = serde_json::from_slice(&output.stdout).expect("JSON");
-        let digest = result["digest"].as_str().expect("a digest").to_owned();
-        (digest, unwrapped(&String::from_utf8_lossy(&output.stderr)).contains("earlier version"))
-    };
-    let former = concat!(env!("CARGO_MANIFEST_DIR"), "/assets/scenarios/former/facebook-2021.ron");
-    for setting in ["flaw.says=Contrary", r#"flaw.to=Node("edge")"#] {
-        assert_eq!(run("facebook-2021", setting), (run(former, setting).0, true), "{setting}");
-    }
-    assert!(!run("facebook-2021", "flaw.at=1s").1, "the current model has this setting");
-    assert!(refused(&["run", "facebook-2021", "--set", "flaw.sais=Contrary"]).contains("`sais`"));
+fn a_setting_that_only_a_former_revision_has_is_refused() {
+    let error = refused(&["run", "facebook-2021", "--set", "flaw.says=Contrary"]);
+    assert!(error.contains("there is no setting `says`"), "{error}");
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn the_help_of_every_command_fits() {
 #[test]
 #[ignore = "slow"]
 fn lists_and_descriptions_fit() {
-    for list in ["experiments", "lessons", "protocols", "faults", "scenarios", "present"] {
+    for list in ["experiments", "lessons", "protocols", "classes", "scenarios", "present"] {
         fitting(&[list]);
     }
     fitting(&["mechanisms", "--verbose"]);
@@ -48,7 +48,7 @@ fn lists_and_descriptions_fit() {
 fn commands_use_one_term_for_each_concept() {
     for arguments in [
         &["--help"][..],
-        &["faults"],
+        &["classes"],
         &["experiments"],
         &["protocols", "mesh"],
         &["lattice", "--trials", "1"],
@@ -62,7 +62,7 @@ fn commands_use_one_term_for_each_concept() {
             assert!(!text.contains(other), "{arguments:?}: `{other}` in {text}");
         }
     }
-    assert!(fitting(&["faults"]).starts_with("The nine failure classes, plus "));
+    assert!(fitting(&["classes"]).starts_with("The nine failure classes, plus "));
     let mesh = fitting(&["protocols", "mesh"]);
     assert!(mesh.contains("  Audit request  control  `Command?(copies)`"), "{mesh}");
 }
@@ -132,7 +132,7 @@ fn the_lattice_and_a_sweep_fit() {
 #[test]
 #[ignore = "slow"]
 fn one_seed_is_no_evidence_for_a_remedy() {
-    let text = fitting(&["remedies", "generals", "--seeds", "1"]);
+    let text = fitting(&["effects", "generals", "--seeds", "1"]);
     assert!(text.contains("1 seed per") && text.contains("unsafe runs"), "{text}");
     assert_eq!(text.matches('→').count(), 1, "only the legend has an arrow: {text}");
 }

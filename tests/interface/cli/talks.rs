@@ -68,14 +68,14 @@ fn talk_opens_with_its_goal_and_reveals_no_answer_early() {
         let reads = |shown: &str, text: &str| shown.contains(&text[..text.len().min(60)]);
         assert!(reads(&shown[0].text(), &talk.goal), "{name}: {}", shown[0].text());
         let last = shown.last().unwrap().text();
-        for (_, compared) in &talk.beats.last().unwrap().compares {
+        for (_, compared) in &talk.steps.last().unwrap().compares {
             assert!(last.contains(compared), "{name}: {compared} is missing in {last}");
         }
-        for shown in shown.iter().filter(|shown| shown.stop.phase == Phase::Begins) {
+        for shown in shown.iter().filter(|shown| shown.stop.phase == Phase::StepStart) {
             // While a question is open, the run's outcome must be hidden, because it could reveal
             // the answer.
             assert!(!shown.text().contains("FAILURE"), "{name}: {}", shown.text());
-            let question = talk.beats[shown.stop.beat].asks.as_ref().unwrap();
+            let question = talk.steps[shown.stop.step_index].poll.as_ref().unwrap();
             for answer in &question.answers {
                 assert!(!answer.why().is_empty(), "{name}: why {}", answer.text());
                 assert!(!shown.text().contains(answer.why()), "{name}: {}", answer.why());
@@ -95,12 +95,12 @@ fn verdict_is_hidden_during_playback() {
         text
     };
     press(&mut state, &[KeyCode::PageDown; 2]);
-    let text = on_its_way(&mut state, TalkPosition::stands(1));
+    let text = on_its_way(&mut state, TalkPosition::step_end(1));
     assert!(text.contains("Which followers will know") && text.contains("n1 CRASHED"), "{text}");
     assert!(!text.contains("FAILURE") && !text.contains('✓'), "{text}");
     let talk = talk("silence");
-    let text = on_its_way(&mut state, TalkPosition::stands(2));
-    assert!(text.contains(&talk.beats[2].meanwhile), "{text}");
+    let text = on_its_way(&mut state, TalkPosition::step_end(2));
+    assert!(text.contains(&talk.steps[2].meanwhile), "{text}");
     assert!(!text.contains("This is a failover"), "what comes isn't told before it does: {text}");
 }
 
@@ -108,9 +108,9 @@ fn verdict_is_hidden_during_playback() {
 #[ignore = "slow"]
 fn every_step_with_playback_shows_text() {
     for name in FORMER_TALKS {
-        for beat in talk(name).beats {
+        for beat in talk(name).steps {
             let plays = beat.until.is_some_and(|until| until > beat.at);
-            let says = beat.asks.is_some() || !beat.meanwhile.is_empty();
+            let says = beat.poll.is_some() || !beat.meanwhile.is_empty();
             assert!(!plays || says, "{name}: {}", beat.name);
         }
     }
@@ -140,14 +140,14 @@ fn a_talk_is_the_same_at_any_pace() {
 fn navigation_restores_the_step_after_experiments() {
     let mut state = start_talk("silence");
     press(&mut state, &[KeyCode::PageDown; 4]);
-    let stop = TalkPosition::stands(1);
-    assert_eq!(state.show.as_ref().unwrap().stop, stop);
+    let stop = TalkPosition::step_end(1);
+    assert_eq!(state.presenter.as_ref().unwrap().stop, stop);
     let there = look(&state, stop);
     assert_eq!(there.verdict, "NO LEADER");
     for salt in 0..8 {
         try_things(&mut state, salt);
         press(&mut state, &[KeyCode::PageUp]);
-        while state.show.as_ref().unwrap().is_blank {
+        while state.presenter.as_ref().unwrap().is_blank {
             press(&mut state, &[KeyCode::PageUp]);
         }
         press(&mut state, &[KeyCode::PageDown, KeyCode::PageDown]);
@@ -177,7 +177,7 @@ fn keypress_timing_does_not_change_the_run() {
 #[test]
 fn vote_counts_are_hidden_until_the_second_vote() {
     let mut state = start_talk("silence");
-    let stop = TalkPosition::begins(1);
+    let stop = TalkPosition::step_start(1);
     press(&mut state, &[KeyCode::PageDown; 2]);
     let count = |state: &mut State, hands: &str| {
         press(state, &[KeyCode::Enter]);
@@ -201,12 +201,12 @@ fn vote_counts_are_hidden_until_the_second_vote() {
 #[ignore = "slow"]
 fn rehearsal_reports_problems_in_a_talk() {
     let mut talk = talk("silence");
-    talk.beats.truncate(2);
-    talk.beats[0].notes.clear();
-    talk.beats[0].shows = "2 LEADERS".to_owned();
-    let question = talk.beats[1].asks.as_mut().unwrap();
+    talk.steps.truncate(2);
+    talk.steps[0].notes.clear();
+    talk.steps[0].verdict = "2 LEADERS".to_owned();
+    let question = talk.steps[1].poll.as_mut().unwrap();
     question.answers[1] = Answer::Right("so ".repeat(80), String::new());
-    talk.beats[1].says = "After 777 ms nobody knows.".to_owned();
+    talk.steps[1].caption = "After 777 ms nobody knows.".to_owned();
     let (_, surprises) = rehearse(&talk, 1);
     for what in [
         "calm: the headline is HEALTHY",
@@ -261,18 +261,18 @@ fn replays_and_lessons_convert_to_talks() {
     let replay = submission();
     let talk = from_replay_or_lesson::of_run(&replay).unwrap();
     let last = talk.stops().next_back().unwrap();
-    assert_eq!((last.beat, last.phase), (1, Phase::Stands));
-    assert_eq!(talk.reach(last, None).digest(), replay.digest.0);
+    assert_eq!((last.step_index, last.phase), (1, Phase::StepEnd));
+    assert_eq!(talk.simulate_to(last, None).digest(), replay.digest.0);
     for (name, _) in LESSONS {
         let talk = from_replay_or_lesson::of_lesson(&crate::common::former_lesson(name));
-        assert!(talk.beats.iter().all(|beat| beat.asks.is_some()), "{name} asks");
+        assert!(talk.steps.iter().all(|beat| beat.poll.is_some()), "{name} asks");
         if let Some(last) = talk.stops().next_back() {
-            assert_eq!(talk.reach(last, None).clock(), talk.at(last), "{name}");
+            assert_eq!(talk.simulate_to(last, None).clock(), talk.time_at(last), "{name}");
         }
     }
     let lesson =
         from_replay_or_lesson::of_lesson(&lessons::find("fault-error-failure").unwrap().unwrap());
-    assert!(!lesson.beats.is_empty());
+    assert!(!lesson.steps.is_empty());
     assert_eq!(give(&lesson, KeyTiming::Hurried, |_, _| {}).len(), lesson.stops().count());
 }
 
@@ -282,8 +282,8 @@ fn homework_is_graded_by_the_outcome_of_the_run() {
     let replay = submission();
     let solves = |name: &str| mark(&replay, &talk(name).homework.unwrap()).unwrap();
     let marked = solves("silence");
-    assert_eq!((marked.lacks, marked.faults), (None, 1));
-    assert!(solves("assumptions").lacks.unwrap().contains("a violation of durability"));
+    assert_eq!((marked.failure_reason, marked.faults), (None, 1));
+    assert!(solves("assumptions").failure_reason.unwrap().contains("a violation of durability"));
 }
 
 #[test]
@@ -299,7 +299,7 @@ fn lost_write_homework_is_solvable_without_byzantine_faults() {
     };
     let replay = replay_with_faults(&[no_sync, power]);
     let marked = mark(&replay, &talk("assumptions").homework.unwrap()).unwrap();
-    assert_eq!((marked.lacks, marked.faults), (None, 2));
+    assert_eq!((marked.failure_reason, marked.faults), (None, 2));
 }
 
 /// Creates an empty data directory for the program.
@@ -329,23 +329,28 @@ fn killed_talk_resumes_at_the_same_step() {
         || Pty::start(PROGRAM, &["present", &former_talk_file("silence")], &environment, (100, 30));
     let mut pty = open();
     for (number, stop) in talk.stops().enumerate() {
-        let beat = &talk.beats[stop.beat];
+        let beat = &talk.steps[stop.step_index];
         if number > 0 {
             // If simulated time passes during this step, a second press skips the playback. Both
             // are sent at once, so that the playback cannot end between them.
-            let plays = talk.at(stop) > talk.at(TalkPosition::begins(stop.beat));
+            let plays =
+                talk.time_at(stop) > talk.time_at(TalkPosition::step_start(stop.step_index));
             pty.send(&PAGE_DOWN.repeat(1 + usize::from(plays)));
         }
-        let says = match (stop.phase, &beat.asks) {
-            (Phase::Opens, _) => &talk.goal,
-            (Phase::Begins, Some(question)) => &question.question,
-            _ => &beat.says,
+        let says = match (stop.phase, &beat.poll) {
+            (Phase::Title, _) => &talk.goal,
+            (Phase::StepStart, Some(question)) => &question.question,
+            _ => &beat.caption,
         };
         pty.wait_text(&says[..says.len().min(60)]);
         if number == 5 {
             let (code, notes) = faultlab(&data, &["notes"]);
             assert_eq!(code, Some(0));
-            assert!(notes.contains(&format!("step {} of {}", stop.beat + 1, talk.beats.len())));
+            assert!(notes.contains(&format!(
+                "step {} of {}",
+                stop.step_index + 1,
+                talk.steps.len()
+            )));
             pty.signal("KILL");
             pty.exit_code();
             pty = open();

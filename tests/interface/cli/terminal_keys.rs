@@ -42,8 +42,8 @@ fn each_key_sequence_is_one_key() {
         (b"\x9b6~", Code::PageDown, Modifiers::NONE),
         (b"\x8fA", Code::Up, Modifiers::NONE),
     ];
-    for &(bytes, code, held) in table {
-        let expected = [Key { code, held }.into(), Code::Char('1').into()];
+    for &(bytes, code, modifiers) in table {
+        let expected = [Key { code, modifiers }.into(), Code::Char('1').into()];
         assert_eq!(events(&[bytes, b"1"].concat()), expected, "{}", bytes.escape_ascii());
     }
 }

@@ -118,7 +118,7 @@ const NOT_CONNECTED: &str = "a node that receives nothing is as good as partitio
 const NO_CLAIM: &str = "the fault goes undetected, but a crash detector does not claim to see it";
 
 fn stored() -> Vec<Value> {
-    json(&["matrix", "--tolerance", "--json"])["cells"].as_array().expect("a list").clone()
+    json(&["tolerance", "--json"])["cells"].as_array().expect("a list").clone()
 }
 
 fn cell<'a>(cells: &'a [Value], strength: &str, protocol: &str, class: &str) -> &'a Value {
@@ -211,14 +211,14 @@ fn the_mild_omissions_stay_within_the_slo_of_raft() {
 #[test]
 #[ignore = "slow"]
 fn the_commands_print_the_stored_table() {
-    let text = fitting(&["matrix", "--tolerance", "--protocol", "2pc", "--verbose"]);
+    let text = fitting(&["tolerance", "--protocol", "2pc", "--verbose"]);
     assert!(text.contains("two-phase-commit against crash-stop: blocks"), "{text}");
     assert!(text.contains("the coordinator crashes") && !text.contains("raft"), "{text}");
-    fitting(&["matrix", "--tolerance", "--verbose"]);
-    assert!(fitting(&["matrix", "--tolerance", "--protocol", "mesh"]).contains("faultlab audit"));
+    fitting(&["tolerance", "--verbose"]);
+    assert!(fitting(&["tolerance", "--protocol", "mesh"]).contains("faultlab audit"));
     let text = unwrapped(&ends(&["protocols", "2pc"], 0));
     assert!(text.contains("blocks crash-stop, correlated, partition unsafe Byzantine"), "{text}");
-    assert!(refused(&["matrix", "--tolerance", "--seeds", "3"]).contains("--seeds"));
+    assert!(refused(&["tolerance", "--seeds", "3"]).contains("--seeds"));
     let elsewhere = env!("CARGO_TARGET_TMPDIR");
     assert!(refused(&["tolerance", "--store", elsewhere]).contains("not a checkout"));
 }

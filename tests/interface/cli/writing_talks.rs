@@ -135,7 +135,7 @@ fn comparison_columns_suit_the_model() {
         let table =
             r#"), (name: "c", run: "r", at: "2s", says: "S", takes: "1m", compares: [("b", "B")]"#;
         let talk = read_talk("t", &talk_with_one_step(scenario, table)).unwrap();
-        let text = unwrapped(&screen(&talk, TalkPosition::stands(1)));
+        let text = unwrapped(&screen(&talk, TalkPosition::step_end(1)));
         assert!(text.contains(header) && !text.contains("no leader"), "{text}");
     }
 }
@@ -165,7 +165,7 @@ fn the_question_sheet_has_room_terms_and_sources_but_no_answers() {
         let sheet = ends(&["handout", name, "--questions"], 0);
         assert!(sheet.contains("# Terms") && sheet.contains("# Sources"), "{sheet}");
         assert!(talk.discussion.iter().all(|question| sheet.contains(question)), "{sheet}");
-        for question in talk.beats.iter().filter_map(|beat| beat.asks.as_ref()) {
+        for question in talk.steps.iter().filter_map(|beat| beat.poll.as_ref()) {
             assert_eq!(sheet.matches(&question.question).count(), 1, "{sheet}");
             assert!(question.answers.iter().all(|it| !sheet.contains(it.why())), "{sheet}");
         }

@@ -66,7 +66,7 @@ fn a_lesson_that_has_to_start_again_says_so() {
     let rewritten = |_: &str| {
         let text = stored::read("progress/middle.json");
         let lessons = Progress::read(&text).expect("it is valid").lessons;
-        lessons.into_values().find(|it| it.place.is_some()).ok_or_else(String::new)
+        lessons.into_values().find(|it| it.resume_point.is_some()).ok_or_else(String::new)
     };
     let renamed = |lesson: &str| {
         let mut kept = progress_of("3807767d/progress.json", lesson)?;

@@ -57,8 +57,8 @@ fn its_homework_submissions_still_pass() {
 fn its_run_that_met_a_bug_opens_with_its_actions_and_says_so() {
     let token = stored::read("35383d54/stale-round-token.txt");
     let reopened = Replay::from_token(&token).and_then(|replay| replay.reopen());
-    let Reopened { session, parted } = reopened.expect("it opens");
-    assert!(parted.is_some());
+    let Reopened { session, divergence } = reopened.expect("it opens");
+    assert!(divergence.is_some());
     assert_eq!(session.commands().len(), 3);
     assert!(Expectation::Held("linearizable".to_owned()).is_met(&session.verdicts()));
 

@@ -101,11 +101,11 @@ fn its_progress_round_trips() {
 #[ignore = "slow"]
 fn its_short_path_resumes_at_the_fourth_failure_class() {
     let options = Options {
-        listing: || {
+        list_home_entries: || {
             let saved = Progress::read(&stored::read(PROGRESS)).expect("it is valid");
             builtin_content::course(&saved.lessons, 0)
         },
-        kept: progress,
+        load_progress: progress,
         ..Options::default()
     };
     let mut state = State::new(Start::Home, options).expect("the standard keys");

@@ -43,7 +43,7 @@ pub fn assert_check_exits_with(code: i32, file: &Path) {
 pub fn reopen(name: &str, digest: &str, replay: &Replay) -> Session {
     let reopened = replay.reopen().unwrap_or_else(|error| panic!("{name}: {error}"));
     let differs = Digest(reopened.session.digest()).to_string() != digest;
-    assert_eq!(reopened.parted.is_some(), differs, "{name}");
+    assert_eq!(reopened.divergence.is_some(), differs, "{name}");
     reopened.session
 }
 
@@ -65,8 +65,8 @@ pub fn parse_token_line(line: &str) -> (&str, &str, Replay) {
     (name, digest, Replay::from_token(token).expect(name))
 }
 
-pub fn open_lesson(name: &str, kept: LoadProgress) -> State {
-    let options = Options { kept, ..Options::default() };
+pub fn open_lesson(name: &str, load_progress: LoadProgress) -> State {
+    let options = Options { load_progress, ..Options::default() };
     State::new(Start::Lesson(name.to_owned()), options).expect("the standard keys")
 }
 

@@ -60,8 +60,8 @@ fn every_stored_replay_keeps_its_actions_and_says_if_it_differs() {
     let mut mistakes = Vec::new();
     for (name, replay) in share(replays) {
         let reopened = replay.reopen().unwrap_or_else(|error| panic!("{name}: {error}"));
-        assert_eq!(reopened.session.commands(), replay.acts, "{name}");
-        let differs = reopened.parted.is_some();
+        assert_eq!(reopened.session.commands(), replay.commands, "{name}");
+        let differs = reopened.divergence.is_some();
         if differs != changed.contains(name.as_str()) {
             mistakes.push(format!("{name} (differs: {differs})"));
         }
@@ -69,7 +69,7 @@ fn every_stored_replay_keeps_its_actions_and_says_if_it_differs() {
         let talk = from_replay_or_lesson::of_run(&replay).expect(&name);
         let says_so = talk.replay_notes.iter().any(|note| note.contains("corrected bug"));
         assert_eq!(says_so, differs, "{name}");
-        assert!(!talk.beats.is_empty(), "{name}");
+        assert!(!talk.steps.is_empty(), "{name}");
     }
     assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
 }
@@ -156,6 +156,6 @@ fn a_stale_and_a_wrong_read_have_different_digests_and_an_older_replay_still_mat
     for mut saved in [stale, wrong] {
         // The digest that release 0.8.0 saved for both runs.
         saved.digest.0 = 0x1eea_54b4_6fdc_996f;
-        assert_eq!(saved.reopen().expect("it opens").parted, None);
+        assert_eq!(saved.reopen().expect("it opens").divergence, None);
     }
 }

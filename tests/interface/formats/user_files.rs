@@ -8,8 +8,8 @@ use faultlab::lab::{Replay, RunSource, Session, read_described, read_scenario};
 use faultlab::lessons::format::text_placeholders::{Piece, pieces};
 use faultlab::lessons::page_content::{Block, Page};
 use faultlab::lessons::read_lesson;
+use faultlab::tui::exercise as lesson;
 use faultlab::tui::input::keymap::Keymap;
-use faultlab::tui::lesson;
 use faultlab::tui::widgets::theme::Theme;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
@@ -181,8 +181,15 @@ fn text_without_spaces_wraps_in_a_lesson() {
     {
         for width in 20..60 {
             let (blocks, offers) = (vec![Block::Text(text.clone())], Vec::new());
-            let page =
-                Page { title: "T".into(), beat: 1, of: 1, kind: "", blocks, offers, locked: None };
+            let page = Page {
+                title: "T".into(),
+                step_number: 1,
+                step_count: 1,
+                kind: "",
+                blocks,
+                offers,
+                locked: None,
+            };
             let mut buffer = Buffer::empty(Rect::new(0, 0, width, 30));
             lesson::draw(&page, &Theme::default(), buffer.area, &mut buffer);
             let rows = buffer.content.chunks(width.into()).skip(1);

@@ -22,13 +22,13 @@ fn silent() -> Lesson {
 /// Advances to the named step, using the correct answers and the first solution of each task.
 fn until(name: &str) -> (Tutor, Session) {
     let (mut tutor, mut run) = Tutor::begin(silent(), LessonProgress::default());
-    while tutor.lesson().beats[tutor.step_index()].name() != name {
-        let beat = tutor.lesson().beats[tutor.step_index()].clone();
+    while tutor.lesson().steps[tutor.step_index()].name() != name {
+        let beat = tutor.lesson().steps[tutor.step_index()].clone();
         let mut step = |input| tutor.step(&mut run, input);
         if matches!(beat, LessonStep::Watch(_) | LessonStep::Do(_) | LessonStep::Compare(_)) {
             step(Input::Skip).expect("it comes");
         }
-        if let Some(asked) = beat.asked() {
+        if let Some(asked) = beat.question() {
             let right = asked.options.iter().position(Choice::is_right).expect("one is right");
             step(Input::Digit(right as u8 + 1)).expect("an answer");
             step(Input::Digit(3)).expect("how sure");
@@ -67,7 +67,7 @@ fn comparison_stops_before_divergence_and_hides_run_names() {
     assert_eq!((beside.hidden.as_slice(), beside.others.len()), (&[N1][..], 1));
     let (clock, shared) = (run.clock(), beside.others[0].shared.clone());
     assert_eq!(beside.others[0].session.clock(), clock, "their clocks are locked");
-    assert!(shared.events > 100 && shared.parting.is_none(), "{shared:?}");
+    assert!(shared.events > 100 && shared.divergence.is_none(), "{shared:?}");
     assert!(clock > Instant(3_900_000), "{clock}");
     assert!(!tutor.names_beside().contains(&"crashed".to_owned()));
     assert!(plain(&tutor, &run).contains("Which one"));
@@ -83,7 +83,7 @@ fn comparison_stops_before_divergence_and_hides_run_names() {
 #[test]
 fn step_can_continue_a_compared_run() {
     let (mut tutor, mut run) = until("wakes");
-    assert_eq!(run.scene().nodes[0].life, ProcessState::Paused);
+    assert_eq!(run.snapshot().nodes[0].process_state, ProcessState::Paused);
     tutor.step(&mut run, Input::Skip).expect("it wakes up");
     assert!(plain(&tutor, &run).contains("\" from n1"), "{}", plain(&tutor, &run));
 }
@@ -93,7 +93,7 @@ fn task_rewinds_selects_the_node_and_sets_fault_parameters() {
     let (mut tutor, mut run) = until("slow");
     assert_eq!(run.clock(), tutor.named_events()["healthy"].at);
     assert_eq!(tutor.selects(&run), Some(N1));
-    assert!(!tutor.runs(), "time waits for the learner");
+    assert!(!tutor.is_clock_running(), "time waits for the learner");
     let weak = FaultSpec::Slow { node: Target::Node(N1), by: Span::millis(20) };
     tutor.apply(&mut run, RunCommand::Inject { fault: weak, heal_after: None }).expect("a task");
     let strong = FaultSpec::Slow { node: Target::Node(N1), by: Span::secs(1) };
@@ -152,7 +152,7 @@ fn last_step_summarises_answers_and_stops_the_run() {
     let page = tutor.screen(&run);
     let plain = page.plain();
     assert!(
-        !tutor.runs()
+        !tutor.is_clock_running()
             && tutor.apply(&mut run, RunCommand::Heal(faultlab::sim::FaultId(1))).is_err()
     );
     assert!(plain.contains("0 of 1 correct at the first try, 1 skipped"), "{plain}");

@@ -123,22 +123,22 @@ fn progress_stored_before_the_lessons_were_rewritten_keeps_its_meaning() {
         );
         // Skip the `facebook` lesson, whose questions differ from those in the stored progress.
         for (step, answer) in kept.answers.iter().filter(|_| name != "facebook") {
-            let at = lesson.beats.iter().position(|beat| beat.name() == step);
+            let at = lesson.steps.iter().position(|beat| beat.name() == step);
             let Some(at) = at else { continue };
             assert!(kept.finished > 0 || at < tutor.step_index(), "{name} asks `{step}` again");
-            if let (Some(asked), Some(choice)) = (lesson.beats[at].asked(), answer.choice) {
+            if let (Some(asked), Some(choice)) = (lesson.steps[at].question(), answer.choice) {
                 assert_eq!(asked.options[choice].is_right(), answer.right, "{name}: {step}");
             }
         }
         assert!(!tutor.is_over(), "{name}");
     }
     for card in due(&stored.lessons, u32::MAX) {
-        assert!(Tutor::review(&built_in(&card.lesson), &card.beat, 1).is_some(), "{card:?}");
+        assert!(Tutor::review(&built_in(&card.lesson), &card.step, 1).is_some(), "{card:?}");
     }
 }
 
 fn options(tutor: &Tutor) -> Vec<String> {
-    let asked = tutor.lesson().beats[tutor.step_index()].asked().expect("a question is open");
+    let asked = tutor.lesson().steps[tutor.step_index()].question().expect("a question is open");
     asked.options.iter().map(|option| option.text().to_owned()).collect()
 }
 
@@ -162,9 +162,9 @@ fn a_review_asks_for_terms_even_if_every_answer_was_right() {
     let (cards, exam) = (due(&lessons, 100), built_in("exam"));
     assert!(!cards.is_empty());
     for card in &cards {
-        let question = exam.question(&card.beat).expect("it is an exam question");
+        let question = exam.question(&card.step).expect("it is an exam question");
         assert_eq!(question.revisit.as_deref(), Some("all-green"));
-        lessons.entry(card.lesson.clone()).or_default().reviewed(&card.beat, true, 100);
+        lessons.entry(card.lesson.clone()).or_default().reviewed(&card.step, true, 100);
     }
     assert_eq!(due(&lessons, 100), []);
 }
@@ -176,7 +176,7 @@ fn sit_exam(attempt: u32, weak: &str) -> (Vec<u64>, String) {
     let (mut tutor, mut run) = Tutor::begin(built_in("exam"), kept);
     let mut seeds = Vec::new();
     while !tutor.is_over() {
-        if let LessonStep::Quiz(question) = tutor.lesson().beats[tutor.step_index()].clone() {
+        if let LessonStep::Quiz(question) = tutor.lesson().steps[tutor.step_index()].clone() {
             seeds.extend(question.scene.is_some().then(|| run.seed()));
             let is_known = question.revisit.as_deref() != Some(weak);
             let choice = question.options.iter().position(|it| Choice::is_right(it) == is_known);
@@ -207,7 +207,7 @@ fn each_attempt_at_the_exam_has_new_seeds_and_ends_with_what_to_revisit() {
 
 #[test]
 fn every_term_of_the_former_course_is_still_introduced() {
-    let terms = |lesson: faultlab::lessons::Lesson| match lesson.beats.last() {
+    let terms = |lesson: faultlab::lessons::Lesson| match lesson.steps.last() {
         Some(LessonStep::End(end)) => end.terms.clone(),
         _ => Vec::new(),
     };

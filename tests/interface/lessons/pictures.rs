@@ -11,11 +11,11 @@ use crate::common::{former_lesson, open_former as begin, open_lesson, press, tex
 const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
 
 fn guide(state: &State) -> &LessonController {
-    state.lab.as_ref().and_then(|lab| lab.guide.as_deref()).expect("a lesson is open")
+    state.lab.as_ref().and_then(|lab| lab.exercise.as_deref()).expect("a lesson is open")
 }
 
 fn is_over(state: &State) -> bool {
-    guide(state).page.beat == guide(state).page.of
+    guide(state).page.step_number == guide(state).page.step_count
 }
 
 fn can_skip(state: &State) -> bool {
@@ -28,9 +28,9 @@ fn advance(state: &mut State) {
 
 fn open(lesson: &str, name: &str) -> State {
     let mut state = begin(lesson);
-    let steps = former_lesson(lesson).beats;
+    let steps = former_lesson(lesson).steps;
     let index = steps.iter().position(|step| step.name() == name).expect("the step exists");
-    while guide(&state).page.beat <= index {
+    while guide(&state).page.step_number <= index {
         advance(&mut state);
     }
     state

@@ -44,12 +44,12 @@ fn learner() -> Options {
     let begun = LessonProgress { answers, reached: 3, ..LessonProgress::default() };
     *STORED_PROGRESS.lock().expect("one test alone") = Some(begun);
     Options {
-        kept: |name| {
+        load_progress: |name| {
             // Return the stored progress for the first lesson, and empty progress for any other.
             let kept = STORED_PROGRESS.lock().expect("one test alone").clone();
             Ok(kept.filter(|_| name == FIRST).unwrap_or_default())
         },
-        keep: |name, now| {
+        save_progress: |name, now| {
             if name != FIRST {
                 return Ok(());
             }
@@ -105,7 +105,8 @@ fn local_view_shows_silence_instead_of_a_crash() {
     assert!(seen.contains("as c1 sees it") && seen.contains("last message"), "{seen}");
     assert!(!seen.to_lowercase().contains("crashed") && !seen.contains("NO LEADER"), "{seen}");
     let other = Address::Node(if leader == Address::Node(1) { 2 } else { 1 });
-    let words = received_messages::last_words(&state.lab.expect("it is open").session, &[other]);
+    let words =
+        received_messages::latest_messages(&state.lab.expect("it is open").session, &[other]);
     assert!(words[&leader].at.since(now) < Span::millis(10), "{words:?}");
 }
 
@@ -113,5 +114,5 @@ fn local_view_shows_silence_instead_of_a_crash() {
 fn local_knowledge_is_empty_before_any_message() {
     let lesson = find(FIRST).expect("it is listed").expect("it is a lesson");
     let run = Session::new(lesson.scenario().clone(), 1);
-    assert!(received_messages::last_words(&run, &[Address::Node(1)]).is_empty());
+    assert!(received_messages::latest_messages(&run, &[Address::Node(1)]).is_empty());
 }

@@ -16,7 +16,7 @@ const OTHERS: [KeyCode; 5] =
     [KeyCode::Left, KeyCode::Right, KeyCode::Down, KeyCode::Home, KeyCode::End];
 
 fn page(state: &State) -> &Page {
-    &state.lab.as_ref().and_then(|lab| lab.guide.as_ref()).expect("a lesson is open").page
+    &state.lab.as_ref().and_then(|lab| lab.exercise.as_ref()).expect("a lesson is open").page
 }
 
 fn is_open_task(page: &Page) -> bool {
@@ -30,7 +30,7 @@ fn press_at_random(state: &mut State, random: &mut u64) {
         press(state, keys[*random as usize % keys.len()]);
         app::tick(state, 100_000, &mut || false);
     }
-    while state.over.is_some() {
+    while state.overlay.is_some() {
         press(state, KeyCode::Esc);
     }
     // Long enough for the task to complete, if the stray faults happen to meet its goal.
@@ -58,7 +58,7 @@ fn play(name: &str, seed: u64) -> usize {
         }
         let screen = text(&mut state, 80, 24);
         let now = page(&state);
-        if now.beat == now.of {
+        if now.step_number == now.step_count {
             return completed;
         }
         let offers = |input: Input| now.offers.iter().any(|offer| offer.input == input);

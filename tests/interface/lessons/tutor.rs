@@ -18,7 +18,7 @@ use faultlab::lessons::{
 use faultlab::sim::{Address, CrashDurability, Span};
 use faultlab::tui::State;
 use faultlab::tui::app::controllers;
-use faultlab::tui::screen_context::startup_options::{Options, OwnLesson, Start};
+use faultlab::tui::screen_context::startup_options::{Options, Start, UserLessonFile};
 
 use crate::share::share;
 
@@ -36,7 +36,7 @@ fn first() -> Lesson {
 /// Advances to the named step, using the correct answers and the first solution of each task.
 fn until(lesson: &Lesson, name: &str) -> (Tutor, Session) {
     let (mut tutor, mut session) = Tutor::begin(lesson.clone(), LessonProgress::default());
-    while lesson.beats[tutor.step_index()].name() != name {
+    while lesson.steps[tutor.step_index()].name() != name {
         complete_step(lesson, &mut tutor, &mut session);
     }
     (tutor, session)
@@ -46,7 +46,7 @@ fn until(lesson: &Lesson, name: &str) -> (Tutor, Session) {
 fn complete_step(lesson: &Lesson, tutor: &mut Tutor, session: &mut Session) {
     let at = tutor.step_index();
     let mut step = |input| tutor.step(session, input).expect("the input does something");
-    match &lesson.beats[at] {
+    match &lesson.steps[at] {
         LessonStep::Predict(question) | LessonStep::Quiz(question) => {
             let right = question.options.iter().position(Choice::is_right);
             step(Input::Digit(right.expect("one is right") as u8 + 1));
@@ -110,7 +110,7 @@ fn every_path_through_a_lesson_completes_and_fills_all_placeholders() {
         let lesson = read_lesson(name, text).expect("it is a lesson");
         for choices in share(every_way(&lesson)) {
             let transcript = play(&lesson, choices);
-            assert!(transcript.over, "{name} {choices:?}: {:?}", transcript.troubles);
+            assert!(transcript.is_finished, "{name} {choices:?}: {:?}", transcript.problems);
             let plain = transcript.plain();
             assert!(!plain.contains("(not in this run)"), "{name} {choices:?}:\n{plain}");
             assert!(!plain.contains('{'), "{name} {choices:?}:\n{plain}");
@@ -195,7 +195,7 @@ fn skipped_prediction_is_stored_as_unanswered() {
     let lesson = small();
     let (mut tutor, mut session) = until(&lesson, "guess");
     tutor.step(&mut session, Input::Skip).expect("one key skips");
-    assert_eq!(lesson.beats[tutor.step_index()].name(), "stopped");
+    assert_eq!(lesson.steps[tutor.step_index()].name(), "stopped");
     let answer = &tutor.progress(&session).answers["guess"];
     assert_eq!((answer.choice, answer.confidence, answer.right), (None, None, false));
 }
@@ -262,7 +262,7 @@ fn returning_to_a_step_restores_its_state() {
     let lesson = first();
     let (mut tutor, mut session) = Tutor::begin(lesson.clone(), LessonProgress::default());
     let mut begun = Vec::new();
-    for _ in 0..lesson.beats.len() {
+    for _ in 0..lesson.steps.len() {
         begun.push((tutor.screen(&session), session.digest()));
         complete_step(&lesson, &mut tutor, &mut session);
     }
@@ -338,8 +338,8 @@ fn lesson_resumes_after_an_engine_change() {
         for name in names {
             let (tutor, session) = until(&lesson, name);
             let mut kept = tutor.progress(&session);
-            for start in &mut kept.place.as_mut().expect("it was left").starts {
-                start.moves += 1 + start.moves / 3;
+            for start in &mut kept.resume_point.as_mut().expect("it was left").starts {
+                start.steps += 1 + start.steps / 3;
                 start.record += 5;
             }
             let (again, run) = Tutor::resume(lesson.clone(), kept);
@@ -369,7 +369,7 @@ fn an_edited_lesson_withholds_feedback_if_it_is_an_exam() {
         let original = Lesson { exam: was_exam, seed: 1, ..small() };
         let (mut tutor, mut session) = Tutor::begin(original, LessonProgress::default());
         tutor.revise(&mut session, Lesson { exam: is_exam, seed, ..small() });
-        while tutor.lesson().beats[tutor.step_index()].name() != "last" {
+        while tutor.lesson().steps[tutor.step_index()].name() != "last" {
             if tutor.step(&mut session, Input::Next).is_err() {
                 tutor.step(&mut session, Input::Skip).expect("an open step can be skipped");
             }
@@ -415,13 +415,17 @@ fn only_the_first_answer_is_stored() {
 fn author(file: &Path) -> State {
     let read = |files: &[PathBuf]| {
         let name = files[0].display().to_string();
-        vec![OwnLesson {
+        vec![UserLessonFile {
             name,
             text: std::fs::read_to_string(&files[0]).map_err(|e| e.to_string()),
         }]
     };
     std::fs::write(file, SMALL).expect("written");
-    let options = Options { own: vec![file.to_owned()], read_own: read, ..Options::default() };
+    let options = Options {
+        lesson_paths: vec![file.to_owned()],
+        read_user_lessons: read,
+        ..Options::default()
+    };
     let start = Start::Lesson(file.display().to_string());
     let mut state = State::new(start, options).expect("the standard keys");
     for input in [Input::Next, Input::Skip, Input::Next, Input::Digit(2), Input::Digit(3)] {
@@ -450,7 +454,7 @@ fn live_reload_shows_edits_and_errors() {
         std::fs::write(&file, SMALL.replace(old, new)).expect("written");
         assert!(controllers::load_user_lessons::read(&mut state), "{new} is seen");
         let lab = state.lab.as_ref().expect("the lab stays open");
-        let page = &lab.guide.as_ref().expect("the lesson stays open").page;
+        let page = &lab.exercise.as_ref().expect("the lesson stays open").page;
         assert!(page.plain().contains(expected) && page.kind == "do", "{new}: {}", page.plain());
         assert_eq!(page.plain().contains("has an error"), new.contains("minutez"));
     }
@@ -458,7 +462,7 @@ fn live_reload_shows_edits_and_errors() {
     assert_eq!(lab.session.scenario().nodes, 3, "it goes back as well");
     std::fs::remove_file(&file).expect("removed");
     controllers::load_user_lessons::read(&mut state);
-    assert!(state.lab.is_some_and(|lab| lab.guide.is_some()), "what was read stays open");
+    assert!(state.lab.is_some_and(|lab| lab.exercise.is_some()), "what was read stays open");
 }
 
 /// Invalid edits of the `SMALL` lesson. Each has the text to replace, its replacement with `▶` at

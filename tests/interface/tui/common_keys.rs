@@ -55,7 +55,7 @@ pub(super) const SCREENS: [Visit; 32] = [
 /// Lets computations finish, without playing the run.
 pub(super) fn settle(state: &mut State) {
     for _ in 0..20_000 {
-        if !state.only_asks() {
+        if !state.is_computing_while_paused() {
             break;
         }
         app::tick(state, 0, &mut || false);
@@ -94,7 +94,7 @@ pub(super) fn open(what: &str, keys: &str) -> State {
 /// Opens the review of a learner who has missed a question in the first lesson.
 fn open_review(state: &mut State) {
     state.options.today = || 100;
-    state.options.kept = |_| {
+    state.options.load_progress = |_| {
         let wrong = Answer { choice: Some(0), ..Answer::default() };
         let answers = [("when".to_owned(), wrong)].into();
         Ok(LessonProgress { answers, reached: 3, ..LessonProgress::default() })
@@ -121,7 +121,7 @@ fn every_screen_shows_the_common_keys_and_comes_back_from_help_glossary_and_sear
         let mut state = open(what, keys);
         state.size = (160, 48);
         // Some remotes send Esc, so it does not leave a slide.
-        let leave = if state.show.is_some() { "q quit" } else { "Esc leave" };
+        let leave = if state.presenter.is_some() { "q quit" } else { "Esc leave" };
         // A review's question has no step before it.
         let has_back = what != "review";
         assert_eq!(screen(&mut state).contains("Backspace back"), has_back, "{what} {keys}");
@@ -156,7 +156,8 @@ fn f_opens_the_lab_from_every_screen_but_the_exam() {
         let mut state = open(what, keys);
         let shown = play(&mut state, "F");
         let takes_faults = shown.contains("1 crash-stop") || shown.contains("1-9 faults");
-        let is_lab = state.lab.is_some() && state.place == OpenScreen::Lab && state.over.is_none();
+        let is_lab =
+            state.lab.is_some() && state.open_screen == OpenScreen::Lab && state.overlay.is_none();
         assert_eq!(is_lab && takes_faults, what != EXAM, "{what} {keys}:\n{shown}");
     }
 }
@@ -167,7 +168,7 @@ fn esc_leads_home_from_every_screen_but_a_slide() {
     for (what, keys, _) in SCREENS {
         let mut state = open(what, keys);
         for _ in 0..4 {
-            let key = if state.show.is_some() { "H" } else { "esc" };
+            let key = if state.presenter.is_some() { "H" } else { "esc" };
             if !is_home(&mut state) {
                 play(&mut state, key);
             }

@@ -46,12 +46,12 @@ fn crash_and_pause_are_indistinguishable_until_the_node_resumes() {
     let mut comparison = ComparisonRun::new(frozen, vec![leader], at(2_000));
     stopped.advance_to(at(3_900), u64::MAX);
     while !comparison.follow(&stopped, 100) {}
-    assert_eq!(comparison.shared.parting, None);
+    assert_eq!(comparison.shared.divergence, None);
     let events = comparison.shared.events;
     assert!(events > 100, "{events}");
     stopped.advance_to(at(4_500), u64::MAX);
     while !comparison.follow(&stopped, 100) {}
-    let parting = comparison.shared.parting.unwrap();
+    let parting = comparison.shared.divergence.unwrap();
     assert!(parting.at >= at(4_000) && parting.at < at(4_100), "{}", parting.at);
     assert!(comparison.shared.events >= events);
 }
@@ -66,7 +66,7 @@ fn run_without_a_fault_is_identical_until_its_injection() {
     assert!(matches!(&offered[0], RunVariant::Without(id, did) if *id == fault && !did.is_empty()));
     let comparison = beside(&run, &offered[0]);
     assert!(comparison.session.faults().is_empty());
-    assert!(comparison.shared.parting.is_some_and(|parting| parting.at >= at(1_500)));
+    assert!(comparison.shared.divergence.is_some_and(|parting| parting.at >= at(1_500)));
     // Rewind both runs to before the fault, where they must be identical.
     let (mut here, mut there) = (run, comparison.session);
     here.seek(Seek::Time(at(1_400)));
@@ -113,7 +113,7 @@ fn divergence_is_found_after_old_records_are_evicted() {
         run.advance_to(run.clock() + Span::secs(20), u64::MAX);
     }
     let comparison = beside(&run, &RunVariant::Without(fault, String::new()));
-    let parting = comparison.shared.parting.unwrap();
+    let parting = comparison.shared.divergence.unwrap();
     assert!((at(1_000)..at(3_000)).contains(&parting.at), "{}", parting.at);
 }
 
@@ -171,9 +171,9 @@ fn compare_key_opens_a_synchronised_run_without_the_fault() {
     app::update(&mut state, Action::Inject('1', 's'));
     app::tick(&mut state, 0, &mut || false);
     let lab = state.lab.as_ref().unwrap();
-    let other = lab.other.as_ref().unwrap();
-    assert_eq!(other.twin.session.clock(), lab.session.clock());
+    let other = lab.comparison.as_ref().unwrap();
+    assert_eq!(other.run.session.clock(), lab.session.clock());
     assert_eq!((lab.faults.len(), other.faults.len()), (2, 1));
     app::update(&mut state, Action::Back);
-    assert!(state.lab.as_ref().unwrap().other.is_none());
+    assert!(state.lab.as_ref().unwrap().comparison.is_none());
 }

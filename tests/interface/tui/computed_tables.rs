@@ -80,7 +80,7 @@ fn every_tolerance_cell_is_visible_and_described_in_full_at_80x24() {
         assert!(headings == ends && !shown.contains('…'), "a heading is cut: {shown}");
         let mut buffer = Buffer::empty(Rect::new(0, 0, 80, 24));
         draw::draw(&state, buffer.area, &mut buffer);
-        let selection = state.theme.ink(StyleRole::Selection).bg;
+        let selection = state.theme.style(StyleRole::Selection).bg;
         let below_tabs = buffer.content.iter().skip(80);
         let selected = below_tabs.filter(|spot| spot.style().bg == selection);
         let word: String = selected.map(ratatui::buffer::Cell::symbol).collect();
@@ -113,7 +113,7 @@ fn a_tolerance_cell_opens_its_worst_run_at_the_violation() {
         keys.chars().for_each(|key| letter(&mut state, key));
         assert!(text(&mut state, 80, 24).contains(&format!("PBFT against Byzantine: {name}")));
         press(&mut state, KeyCode::Enter);
-        assert_eq!((state.place, is_violated(&state)), (OpenScreen::Lab, violated));
+        assert_eq!((state.open_screen, is_violated(&state)), (OpenScreen::Lab, violated));
         let lab = state.lab.as_ref().expect("a run is open");
         assert!(!lab.running && lab.faults.len() == 1, "it is paused, with the fault injected");
     }
@@ -138,7 +138,7 @@ fn esc_returns_from_every_tab_to_the_classes_if_they_opened_it() {
         press(&mut state, KeyCode::Esc);
         letter(&mut state, 't');
         press(&mut state, KeyCode::Esc);
-        assert!(state.over.is_none(), "this time the home screen opened the table");
+        assert!(state.overlay.is_none(), "this time the home screen opened the table");
     }
 }
 
@@ -159,7 +159,7 @@ fn lattice_is_computed_and_an_arrow_opens_its_run() {
     assert!(shown.contains("╳ omission") && shown.contains("Dwork"), "{shown}");
     press(&mut state, KeyCode::Down);
     press(&mut state, KeyCode::Enter);
-    assert_eq!(state.place, OpenScreen::Lab);
+    assert_eq!(state.open_screen, OpenScreen::Lab);
 }
 
 #[test]
@@ -169,12 +169,12 @@ fn mechanism_can_be_disabled_during_a_run() {
     press(&mut state, KeyCode::Enter);
     let on = |state: &State, name: &str| {
         let lab = state.lab.as_ref().expect("a run is open");
-        lab.scene.switches.iter().find(|(switch, _)| *switch == name).map(|(_, on)| *on)
+        lab.snapshot.switches.iter().find(|(switch, _)| *switch == name).map(|(_, on)| *on)
     };
     assert_eq!(on(&state, "retry"), Some(true));
     letter(&mut state, 'M');
     let lab = state.lab.as_ref().expect("a run is open");
-    let place = lab.scene.switches.iter().position(|(switch, _)| *switch == "retry");
+    let place = lab.snapshot.switches.iter().position(|(switch, _)| *switch == "retry");
     for _ in 0..place.expect("it is one of them") {
         press(&mut state, KeyCode::Down);
     }
@@ -183,7 +183,7 @@ fn mechanism_can_be_disabled_during_a_run() {
     press(&mut state, KeyCode::Enter);
     assert_eq!(on(&state, "retry"), Some(false));
     press(&mut state, KeyCode::Esc);
-    assert!(state.over.is_none());
+    assert!(state.overlay.is_none());
 }
 
 #[test]
@@ -209,6 +209,6 @@ fn board_can_be_closed_while_computing() {
         letter(&mut state, board);
         app::tick(&mut state, 30_000, &mut || true);
         press(&mut state, KeyCode::Esc);
-        assert!(state.over.is_none() && !state.is_busy());
+        assert!(state.overlay.is_none() && !state.is_busy());
     }
 }

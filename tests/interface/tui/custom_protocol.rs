@@ -59,7 +59,7 @@ fn a_restart_keeps_the_protocol_and_sharing_is_refused() {
     assert!(Action::Share.unavailable(&state).is_some());
     app::update(&mut state, Action::Again);
     let mut again = state.lab.as_ref().expect("a run is open").session.clone();
-    assert_eq!(again.position().moves, 0);
+    assert_eq!(again.position().steps, 0);
     again.advance_to(END, u64::MAX);
     assert_eq!(again.digest(), played().digest());
 }

@@ -24,7 +24,7 @@ pub(super) fn listed(progress: &BTreeMap<String, LessonProgress>) -> Vec<HomeEnt
 
 pub(super) fn at_home(size: (u16, u16)) -> State {
     let options = Options {
-        listing: || listed(&BTreeMap::new()),
+        list_home_entries: || listed(&BTreeMap::new()),
         open: |kind, name| {
             builtin_content::lesson(kind, name).map_or_else(|| builtin_content::named(name), Ok)
         },
@@ -39,7 +39,7 @@ pub(super) fn at_home(size: (u16, u16)) -> State {
 /// Presses keys, which are separated by spaces and named as in a keymap.
 pub(super) fn press(state: &mut State, keys: &str) {
     for key in keys.split(' ') {
-        app::input(state, Button::pressed(key).expect("a key"));
+        app::input(state, Button::parse_key(key).expect("a key"));
     }
 }
 
@@ -68,7 +68,7 @@ fn click(state: &mut State, text: &str) {
 }
 
 fn run_name(state: &State) -> &str {
-    assert_eq!(state.place, OpenScreen::Lab);
+    assert_eq!(state.open_screen, OpenScreen::Lab);
     let Some(lab) = &state.lab else {
         let area = Rect::new(0, 0, 80, 24);
         let mut buffer = Buffer::empty(area);
@@ -177,11 +177,11 @@ fn the_lists_open_by_arrows_and_by_clicks() {
     shows(&mut state, ["Resume", " n1 ", " n3 "]);
     click(&mut state, "Teach");
     press(&mut state, "enter H esc");
-    assert!(state.show.is_some());
+    assert!(state.presenter.is_some());
     press(&mut state, "H");
     click(&mut state, "Teach");
     click(&mut state, "End the talk");
-    assert!(state.show.is_none());
+    assert!(state.presenter.is_none());
 }
 
 #[test]
@@ -244,8 +244,8 @@ fn the_taxonomy_shows_all_classes_and_injects_each_into_a_cluster_with_a_leader(
         let [(fault, _)] = &lab.faults[..] else { panic!("one fault: {:?}", lab.faults) };
         let default = action::variants(digit).next().expect("each class has a variant");
         assert_eq!(faults::describe::variant(&fault.spec).name, default.name);
-        assert!(lab.running && state.over.is_none());
-        assert!(lab.scene.nodes.iter().any(|node| node.glance.leader.is_some()));
+        assert!(lab.running && state.overlay.is_none());
+        assert!(lab.snapshot.nodes.iter().any(|node| node.status.leader.is_some()));
     }
 }
 

@@ -52,7 +52,9 @@ fn play(talk: &str, groups: &[&str], mut pause_ms: impl FnMut() -> u64) -> State
 /// Returns why `grade` would fail the run.
 fn lacks(talk: &str, state: &State) -> Option<String> {
     let homework = talks::find(talk).unwrap().unwrap().homework;
-    mark(&Replay::of(state.lab.as_ref().unwrap().session()), &homework.unwrap()).unwrap().lacks
+    mark(&Replay::of(state.lab.as_ref().unwrap().session()), &homework.unwrap())
+        .unwrap()
+        .failure_reason
 }
 
 fn words(state: &mut State) -> String {
@@ -122,7 +124,7 @@ fn another_protocol_gets_no_hint_about_raft() {
     wait(&mut state, 700);
     app::input(&mut state, parse("1").unwrap());
     let replay = Replay::of(state.lab.as_ref().unwrap().session());
-    let reason = mark(&replay, &homework).unwrap().lacks.unwrap();
+    let reason = mark(&replay, &homework).unwrap().failure_reason.unwrap();
     assert!(!reason.contains("acknowledged") && !reason.contains("leader"), "{reason}");
 }
 
@@ -142,7 +144,7 @@ fn top_row(state: &mut State) -> Option<bool> {
 /// Presses `s`, and returns the token that it shows.
 fn hand_in(state: &mut State) -> Option<String> {
     press(state, "s");
-    let Some(Overlay::Share(shared)) = &state.over else { return None };
+    let Some(Overlay::Share(shared)) = &state.overlay else { return None };
     let token = shared.token.clone();
     press(state, "esc");
     Some(token)
@@ -209,7 +211,7 @@ fn the_top_row_agrees_with_grade_after_any_keys() {
             let marked = mark(&replay, replay.homework.as_ref().unwrap()).unwrap();
             let context = format!("seed {seed}, {history:?}: {marked:?}");
             assert_eq!(
-                (marked.lacks.is_none(), marked.has_changed),
+                (marked.failure_reason.is_none(), marked.has_changed),
                 (is_solved, false),
                 "{context}"
             );

@@ -27,7 +27,7 @@ fn replay() -> State {
 /// Presses keys that are named as in a keymap, and lets the background work finish after each.
 fn press(state: &mut State, keys: &str) {
     for key in keys.split(' ') {
-        app::input(state, Button::pressed(key).expect("a key"));
+        app::input(state, Button::parse_key(key).expect("a key"));
         app::tick(state, 0, &mut || false);
     }
 }
@@ -370,7 +370,7 @@ fn a_users_fault_is_shown_and_is_not_told_as_the_documented_cascade() {
 fn a_vote_keeps_its_answers_visible_and_the_last_slide_has_the_repair() {
     let talk = crate::common::former_talk("facebook-2021");
     let shown = talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {});
-    let asking = shown.iter().filter(|it| it.stop.phase == talks::Phase::Begins);
+    let asking = shown.iter().filter(|it| it.stop.phase == talks::Phase::StepStart);
     let asking: Vec<String> = asking.map(talk_rehearsal::RehearsedScreen::text).collect();
     assert_eq!(asking.len(), 5);
     for slide in asking {
@@ -389,7 +389,7 @@ fn any_minute_is_shown_before_it_is_simulated() {
     let mut state = replay();
     let mut hurry = |keys: &str, wanted: &str| {
         keys.split(' ')
-            .for_each(|key| _ = app::input(&mut state, Button::pressed(key).expect("a key")));
+            .for_each(|key| _ = app::input(&mut state, Button::parse_key(key).expect("a key")));
         shows(&state, &[wanted]);
     };
     hurry("end", "CONCLUSIONS");

@@ -37,8 +37,9 @@ fn open(link: &str, options: Options) -> State {
         }
         _ => builtin_content::named(link).unwrap_or(Start::Home),
     };
-    let listing = || builtin_content::scenarios().into_iter().take(3).collect();
-    let mut state = State::new(start, Options { listing, ..options }).expect("it never fails");
+    let list_home_entries = || builtin_content::scenarios().into_iter().take(3).collect();
+    let mut state =
+        State::new(start, Options { list_home_entries, ..options }).expect("it never fails");
     open_home_selection::list(&mut state);
     let opened =
         on_call::open_link(&mut state, link).or_else(|| design::open_link(&mut state, link));
@@ -96,7 +97,7 @@ fn check_help_and_search(state: &mut State, screen: &str, [help, search]: [&str;
     }
     assert!(press(state, search).contains("Search"), "{screen}");
     assert!(press(state, "f1").contains("Help") || help != "? f1", "{screen}");
-    while matches!(state.over, Some(Overlay::Help(_) | Overlay::Palette(_))) {
+    while matches!(state.overlay, Some(Overlay::Help(_) | Overlay::Palette(_))) {
         press(state, "esc");
     }
     assert_eq!(press(state, ""), screen);
@@ -133,7 +134,7 @@ fn every_screen_follows_the_keymap_and_spells_its_arrows_in_ascii() {
         for former in ["?", "f1", ":", "q"] {
             press(state, former);
             assert!(
-                !state.quit && state.toast.take().is_some() || state.over.is_some(),
+                !state.quit && state.toast.take().is_some() || state.overlay.is_some(),
                 "{screen}"
             );
             state.toast = None;
@@ -190,7 +191,11 @@ fn the_search_finds_a_screens_own_commands_and_a_run_opens_in_front_of_it() {
     press(&mut state, "H");
     app::update(&mut state, Action::Listed(0));
     press(&mut state, "esc");
-    assert_eq!(state.place, OpenScreen::Home, "a run from the home screen replaces the design");
+    assert_eq!(
+        state.open_screen,
+        OpenScreen::Home,
+        "a run from the home screen replaces the design"
+    );
 }
 
 #[test]
@@ -202,7 +207,7 @@ fn help_and_search_return_to_a_table_and_only_the_quit_key_stops_at_it() {
     assert_eq!(state.theme.name, "light");
     assert_eq!(press(&mut state, "shift-down up"), table);
     press(&mut state, "q");
-    assert!(state.over.is_none() && !state.quit);
+    assert!(state.overlay.is_none() && !state.quit);
     press(&mut state, "t : q u i t enter");
     assert!(state.quit);
     state.quit = false;
@@ -211,12 +216,12 @@ fn help_and_search_return_to_a_table_and_only_the_quit_key_stops_at_it() {
 
 #[test]
 fn a_character_typed_with_alt_graph_is_the_plain_key() {
-    let held = Modifiers { alt: true, ..Modifiers::CONTROL };
+    let modifiers = Modifiers { alt: true, ..Modifiers::CONTROL };
     for (link, typed) in [("leader-crash", ']'), ("design", '?'), ("lesson", 'g'), ("home", 'T')] {
-        let [plain, with_alt_graph] = [Modifiers::NONE, held].map(|held| {
+        let [plain, with_alt_graph] = [Modifiers::NONE, modifiers].map(|modifiers| {
             let mut state = open(link, Options::default());
             let before = press(&mut state, "");
-            app::input(&mut state, Key { code: Code::Char(typed), held });
+            app::input(&mut state, Key { code: Code::Char(typed), modifiers });
             Some(press(&mut state, "")).filter(|after| *after != before)
         });
         assert!(plain.is_some() && plain == with_alt_graph, "{link}: {with_alt_graph:?}");
@@ -229,7 +234,7 @@ fn a_character_typed_with_alt_graph_is_the_plain_key() {
 #[test]
 fn single_steps_and_the_protocol_menu_still_have_actions() {
     let mut state = open("leader-crash", Options::default());
-    let moves = |state: &State| state.lab.as_ref().map(|lab| lab.session().position().moves);
+    let moves = |state: &State| state.lab.as_ref().map(|lab| lab.session().position().steps);
     for (name, key, expected) in
         [("next-single", '>', 1), ("previous-single", '<', 0), ("protocol", 'P', 0)]
     {

@@ -10,7 +10,7 @@ use crate::common::{open_former as begin, press, text};
 
 fn guide(state: &State) -> &LessonController {
     let lab = state.lab.as_ref().expect("a run is open");
-    lab.guide.as_ref().expect("a lesson leads through it")
+    lab.exercise.as_ref().expect("a lesson leads through it")
 }
 
 /// Ticks until the lesson's playback stops.
@@ -49,12 +49,12 @@ fn offered_keys_are_enough_to_finish_every_lesson() {
         let mut pressed = 0;
         // Stop on reaching the lesson's last step, because pressing the key offered there would
         // open the next lesson.
-        while guide(&state).page.beat < guide(&state).page.of {
+        while guide(&state).page.step_number < guide(&state).page.step_count {
             let key = next_key(&state).expect("there is a way on");
             pressed += 1;
             assert!(pressed < 300, "{name} does not end:\n{}", text(&mut state, 120, 36));
             press(&mut state, key);
-            if guide(&state).runs() && pressed % 2 == 0 {
+            if guide(&state).lets_time_run() && pressed % 2 == 0 {
                 // Let the simulation play for one frame after every second key press, so that the
                 // test covers normal playback as well as skipping ahead.
                 app::tick(&mut state, 30_000, &mut || false);
@@ -62,8 +62,8 @@ fn offered_keys_are_enough_to_finish_every_lesson() {
             text(&mut state, 80, 24);
         }
         let page = &guide(&state).page;
-        assert_eq!(page.beat, page.of, "{name} ended early");
-        assert!(pressed >= page.of, "{name} asks something at some beats");
+        assert_eq!(page.step_number, page.step_count, "{name} ended early");
+        assert!(pressed >= page.step_count, "{name} asks something at some beats");
         if text(&mut state, 120, 36).contains("Real outage") {
             press(&mut state, KeyCode::Char('i'));
             assert!(text(&mut state, 120, 36).contains(" UTC"), "{name} opens no incident");
@@ -106,7 +106,7 @@ fn screens(lesson: &str, (width, height): (u16, u16)) -> Vec<String> {
         }
         let can_skip = guide(&state).page.offers.iter().any(|offer| offer.input == Input::Skip);
         press(&mut state, if can_skip { KeyCode::Char('x') } else { KeyCode::Enter });
-        if state.over.is_some() {
+        if state.overlay.is_some() {
             press(&mut state, KeyCode::Enter);
         }
     }
@@ -141,7 +141,7 @@ fn a_term_is_looked_up_without_leaving_the_lesson() {
     let glossary = text(&mut state, 80, 24);
     assert!(glossary.contains("fencing token") && glossary.contains("Glossary"), "{glossary}");
     press(&mut state, KeyCode::Enter);
-    assert!(state.over.is_none() && guide(&state).page == page);
+    assert!(state.overlay.is_none() && guide(&state).page == page);
 }
 
 #[test]
@@ -193,14 +193,14 @@ fn arrow_keys_reach_every_node_in_a_lesson_diagram() {
     }
     let mut select = |_| {
         press(&mut state, KeyCode::Right);
-        state.lab.as_ref().and_then(|lab| lab.aimed())
+        state.lab.as_ref().and_then(|lab| lab.target_node())
     };
     assert_eq!((0..5).filter_map(&mut select).collect::<std::collections::BTreeSet<_>>().len(), 5);
 }
 
 /// Goes to a step of the open lesson and lets it play to its end.
 fn play_to(state: &mut State, step: usize) {
-    while guide(state).page.beat < step {
+    while guide(state).page.step_number < step {
         let key = next_key(state).expect("the page offers a key");
         press(state, key);
         wait(state);

@@ -50,7 +50,7 @@ fn visit(what: &str, keys: &str) -> State {
     state.options.reduced_motion = true;
     let is_there = |_| {
         play(&mut state, "pagedown");
-        let stop = state.show.as_ref().expect("a talk").stop;
+        let stop = state.presenter.as_ref().expect("a talk").stop;
         app::talk_rehearsal::look(&state, stop).verdict.eq_ignore_ascii_case(headline)
     };
     assert!((0..40).any(is_there), "{headline}");
@@ -68,14 +68,14 @@ fn frame(state: &mut State) -> Buffer {
 fn outcome(state: &mut State) -> (Buffer, String) {
     settle(state);
     state.toast = None;
-    let run = state.lab.as_ref().map(|it| (it.pace, it.aim, it.session().position()));
+    let run = state.lab.as_ref().map(|it| (it.speed, it.selection, it.session().position()));
     (frame(state), format!("{run:?} {} {}", state.quit, state.is_busy()))
 }
 
 /// Lists the hints in a row by their keys, which are bold, each with its first cell.
 fn hints(state: &mut State, rows: impl Iterator<Item = u16>) -> Vec<(String, Position)> {
     let (buf, mut found) = (frame(state), Vec::new());
-    let ink = state.theme.ink(StyleRole::Title);
+    let ink = state.theme.style(StyleRole::Title);
     for y in rows {
         let is_key = |x: &u16| {
             buf[(*x, y)].modifier.contains(Modifier::BOLD)
@@ -160,7 +160,7 @@ fn every_key_of_the_footer_and_the_help_works_and_the_footer_can_be_clicked() {
         };
         let mut state = fresh();
         let (shown, clickable) = (shows(&mut state, [text]), footer(&mut state));
-        let is_prompt = matches!(state.over, Some(Overlay::Prompt(_)));
+        let is_prompt = matches!(state.overlay, Some(Overlay::Prompt(_)));
         let mut all =
             [clickable.clone(), if is_prompt { Vec::new() } else { help(&mut state) }].concat();
         assert!(
@@ -200,7 +200,7 @@ fn every_key_of_the_footer_and_the_help_works_and_the_footer_can_be_clicked() {
 
 fn comparisons(state: &mut State) -> Vec<String> {
     play(state, "=");
-    let Some(Overlay::Prompt(Prompt::Other { items, .. })) = &state.over else {
+    let Some(Overlay::Prompt(Prompt::Other { items, .. })) = &state.overlay else {
         panic!("{}", screen(state))
     };
     items.iter().map(ToString::to_string).collect()
@@ -213,7 +213,7 @@ fn run_for(state: &mut State, frames: usize) {
 }
 
 fn other_run(state: &State) -> Option<&Session> {
-    Some(&state.lab.as_ref()?.other.as_ref()?.twin.session)
+    Some(&state.lab.as_ref()?.comparison.as_ref()?.run.session)
 }
 
 /// Answers a number's row with its present value plus one in the last digit.
@@ -288,15 +288,15 @@ fn a_crashed_node_restarts_with_or_without_its_disk() {
             let mut state = visit(what, keys);
             let lab = state.lab.as_mut().expect("a run");
             let down = lab
-                .scene
+                .snapshot
                 .nodes
                 .iter()
-                .position(|it| it.life == ProcessState::Down)
+                .position(|it| it.process_state == ProcessState::Down)
                 .expect("a crash");
-            lab.select(faultlab::tui::Selection::Member(lab.scene.nodes[down].address));
+            lab.select(faultlab::tui::Selection::Member(lab.snapshot.nodes[down].address));
             play(&mut state, &format!("2 {letter}"));
             let lab = state.lab.as_ref().expect("a run");
-            assert_eq!(lab.scene.nodes[down].life, ProcessState::Up);
+            assert_eq!(lab.snapshot.nodes[down].process_state, ProcessState::Up);
             let lost = lab
                 .session()
                 .newest_records()
@@ -442,9 +442,9 @@ fn a_fault_in_manual_mode_does_not_wait_for_a_leader() {
         let mut state = open(name, "m");
         for (keys, crashed) in [("1", 1), ("2 w", 0)] {
             play(&mut state, keys);
-            let nodes = &state.lab.as_ref().expect("a run").scene.nodes;
+            let nodes = &state.lab.as_ref().expect("a run").snapshot.nodes;
             assert_eq!(
-                nodes.iter().filter(|it| it.life == ProcessState::Down).count(),
+                nodes.iter().filter(|it| it.process_state == ProcessState::Down).count(),
                 crashed,
                 "{name}"
             );

@@ -5,7 +5,7 @@ use faultlab::lab::scenario::builtin;
 use faultlab::lab::{RunCommand, Session, read_scenario};
 use faultlab::sim::{Address, Span};
 use faultlab::tui::lab::Lab;
-use faultlab::tui::{Pane, RunView, Selection, Theme, ViewOptions, views};
+use faultlab::tui::{Pane, RunView, Selection, Theme, ViewOptions};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
@@ -14,12 +14,12 @@ const N1: Address = Address::Node(1);
 /// Returns the text of the details panes, the sequence diagram and the narration.
 fn shown(lab: &Lab) -> String {
     let (session, active) = (&lab.session, lab.session.active_findings());
-    let (scene, faults) = (&lab.scene, &lab.faults);
-    let moment = RunView { session, scene, standing: &active, faults, chains: &[] };
+    let (snapshot, faults) = (&lab.snapshot, &lab.faults);
+    let moment = RunView { session, snapshot, active_findings: &active, faults, chains: &[] };
     let theme = Theme::default();
     let mut options = ViewOptions::at_rest(&theme);
     options.target = Selection::Member(N1);
-    let mut text = lab.news.text.clone();
+    let mut text = lab.status_line.text.clone();
     let mut add = |draw: &dyn Fn(Rect, &mut Buffer)| {
         let mut buf = Buffer::empty(Rect::new(0, 0, 120, 24));
         draw(buf.area, &mut buf);
@@ -29,7 +29,9 @@ fn shown(lab: &Lab) -> String {
         }
     };
     // Skip the log pane, because it shows a process-wide log that other tests also write to.
-    for view in views::VIEWS.iter().filter(|view| view.pane() != Pane::Log) {
+    for view in
+        faultlab::tui::overview::details::VIEWS.iter().filter(|view| view.pane() != Pane::Log)
+    {
         add(&|area, buf| view.render(&moment, &options, area, buf, &mut Vec::new()));
     }
     add(&|area, buf| {

@@ -212,7 +212,7 @@ fn the_why_panel_names_the_error_that_the_overview_shows() {
         state.lab.as_mut().expect("an open run").running = false;
         let shown = Frame::of(&mut state, SIZES[3]).lanes()[1].to_lowercase();
         press(&mut state, "w");
-        while state.lab.as_ref().is_some_and(|lab| lab.inquiry.is_some()) {
+        while state.lab.as_ref().is_some_and(|lab| lab.analysis.is_some()) {
             app::tick(&mut state, 0, &mut || true);
         }
         press(&mut state, "d");
@@ -243,7 +243,7 @@ fn a_member_reports_silence_only_for_the_period_that_was_searched() {
 /// Asserts that the details view shows no outdated scenario title and cuts off no line.
 fn check_details(frame: &Frame, state: &State) {
     let lab = state.lab.as_ref().expect("an open run");
-    if lab.faults.iter().any(|(fault, _)| fault.origin == Origin::Hand) {
+    if lab.faults.iter().any(|(fault, _)| fault.origin == Origin::User) {
         let title = &lab.session.scenario().title;
         frame.check(!frame.text.contains(title), "the title describes a different run");
     }
@@ -272,14 +272,21 @@ fn check_overview(frame: &Frame, state: &State) {
         _ => {}
     }
     let lab = state.lab.as_ref().expect("an open run");
-    let is_queued =
-        lab.scene.nodes.iter().any(|node| node.life == ProcessState::Up && node.inbox >= 8);
+    let is_queued = lab
+        .snapshot
+        .nodes
+        .iter()
+        .any(|node| node.process_state == ProcessState::Up && node.inbox >= 8);
     frame.check(frame.headline != "RECOVERED" || !is_queued, "recovered above a long queue");
     if lab.session.scenario().services().is_none() {
         frame.check(!frame.text.contains('…'), "clipped text");
         if frame.picture().contains(['┌', '┏']) {
-            let crashed =
-                lab.scene.nodes.iter().filter(|node| node.life == ProcessState::Down).count();
+            let crashed = lab
+                .snapshot
+                .nodes
+                .iter()
+                .filter(|node| node.process_state == ProcessState::Down)
+                .count();
             let drawn = frame.text.lines().skip(2).flat_map(|row| row.matches("CRASHED")).count();
             frame.check(drawn == crashed, "crashed nodes");
         }
@@ -416,7 +423,7 @@ fn the_first_three_keys_end_with_a_failure_and_its_cause() {
         }
         finish_reruns(&mut state);
         let frame = Frame::of(&mut state, SIZES[0]);
-        let chain = &state.lab.as_ref().expect("an open run").chains[0];
+        let chain = &state.lab.as_ref().expect("an open run").explanations[0];
         frame.check(
             !chain.failures.is_empty() && chain.faults.len() == 1,
             &format!("{frames} frames"),

@@ -8,7 +8,7 @@ use faultlab::sim::{
     Address, CrashDurability, EventId, Flight, Instant, MessageClass, MessageSummary, NodeSnapshot,
     NodeStatus, ProcessState, Role, Span, WorldSnapshot,
 };
-use faultlab::tui::{Pane, RunView, Selection, Theme, ViewOptions, views};
+use faultlab::tui::{Pane, RunView, Selection, Theme, ViewOptions};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
@@ -25,9 +25,9 @@ fn follower(k: u16) -> NodeSnapshot {
     let status = NodeStatus { role: Role::Follower, epoch: 3, leader, length: 7, decided: 6 };
     NodeSnapshot {
         address: Address::Node(k),
-        glance: status,
-        life: ProcessState::Up,
-        mood: CrashDurability::Durable,
+        status,
+        process_state: ProcessState::Up,
+        durability: CrashDurability::Durable,
         unsynced: 0,
         inbox: 0,
         clock_offset_us: 0,
@@ -40,20 +40,24 @@ fn follower(k: u16) -> NodeSnapshot {
 /// Returns a cluster of `nodes` nodes in one zone, with n1 as the leader.
 fn cluster(nodes: u16) -> WorldSnapshot {
     let mut nodes: Vec<NodeSnapshot> = (1..=nodes).map(follower).collect();
-    nodes[0].glance.role = Role::Leader;
+    nodes[0].status.role = Role::Leader;
     WorldSnapshot { now: Instant(1_000_000), nodes, clients: 1, ..WorldSnapshot::default() }
 }
 
 /// Draws one pane of a snapshot, backed by a session that has not started.
-fn pane(which: Pane, scene: &WorldSnapshot, size: (u16, u16), target: Selection) -> String {
+fn pane(which: Pane, snapshot: &WorldSnapshot, size: (u16, u16), target: Selection) -> String {
     let text = builtin::find("steady").expect("it comes with the program");
     let session = Session::new(read_scenario("steady", text).expect("it is good"), 1);
-    let moment = RunView { session: &session, scene, standing: &[], faults: &[], chains: &[] };
+    let moment =
+        RunView { session: &session, snapshot, active_findings: &[], faults: &[], chains: &[] };
     let theme = Theme::default();
     let mut options = ViewOptions::at_rest(&theme);
     options.target = target;
     let mut buf = Buffer::empty(Rect::new(0, 0, size.0, size.1));
-    let view = views::VIEWS.iter().find(|view| view.pane() == which).expect("each pane has one");
+    let view = faultlab::tui::overview::details::VIEWS
+        .iter()
+        .find(|view| view.pane() == which)
+        .expect("each pane has one");
     view.render(&moment, &options, buf.area, &mut buf, &mut Vec::new());
     let rows = buf.content.chunks(usize::from(size.0));
     let rows = rows.map(|row| row.iter().map(Cell::symbol).collect::<String>());
@@ -76,7 +80,8 @@ fn grid_shows_the_leader_and_followers() {
 #[test]
 fn crashed_and_paused_nodes_are_labelled() {
     let mut scene = cluster(5);
-    (scene.nodes[1].life, scene.nodes[2].life) = (ProcessState::Down, ProcessState::Paused);
+    (scene.nodes[1].process_state, scene.nodes[2].process_state) =
+        (ProcessState::Down, ProcessState::Paused);
     let drawn = grid(&scene, (120, 14));
     assert!(drawn.contains("n2 CRASHED") && drawn.contains("n3 PAUSED"), "{drawn}");
 }
@@ -96,7 +101,7 @@ fn message_in_flight_is_drawn_between_its_endpoints() {
     let (from, to) = (Address::Node(1), Address::Node(3));
     let (sent_at, due) = (Instant(995_000), Instant(1_005_000));
     let summary = MessageSummary::new(&APPEND, [3, 0, 0, 0]);
-    scene.flights.push(Flight { from, to, detail: summary, sent_at, due, sent: EventId(0) });
+    scene.flights.push(Flight { from, to, summary, sent_at, due, sent: EventId(0) });
     let drawn = grid(&scene, (120, 14));
     let row = drawn.lines().rfind(|row| row.contains("AppendEntries")).expect("it has a row");
     assert!(row.contains("n1") && row.contains("n3"), "{row}");

@@ -17,7 +17,7 @@ use faultlab::tui::{State, app};
 use crate::common::{FORMER_TALKS, former_talk, text};
 
 /// The position of the first audience question in the built-in talk `silence`.
-const QUESTION: TalkPosition = TalkPosition::begins(1);
+const QUESTION: TalkPosition = TalkPosition::step_start(1);
 
 fn open(name: &str, stop: TalkPosition, keys: &str) -> State {
     let mut show = Presenter::new(name.to_owned(), former_talk(name));
@@ -33,7 +33,7 @@ fn press(state: &mut State, keys: &str) {
 }
 
 fn show(state: &State) -> &Presenter {
-    state.show.as_ref().unwrap()
+    state.presenter.as_ref().unwrap()
 }
 
 fn screen(state: &mut State) -> String {
@@ -41,14 +41,14 @@ fn screen(state: &mut State) -> String {
 }
 
 fn votes(state: &State) -> Votes {
-    show(state).kept().votes.remove("stop").unwrap_or_default()
+    show(state).progress().votes.remove("stop").unwrap_or_default()
 }
 
 #[test]
 #[ignore = "slow"]
 fn remote_buttons_blank_the_screen_and_never_leave_the_talk() {
     for name in FORMER_TALKS {
-        let mut state = open(name, TalkPosition::OPENS, "");
+        let mut state = open(name, TalkPosition::TITLE, "");
         for stop in former_talk(name).stops().take(4) {
             controllers::navigate_talk::stand(&mut state, stop);
             let before = screen(&mut state);
@@ -69,23 +69,23 @@ fn remote_buttons_blank_the_screen_and_never_leave_the_talk() {
 #[test]
 fn arrows_move_through_the_talk() {
     for (on, back) in [("right", "left"), ("down", "up"), ("pagedown", "pageup")] {
-        let mut state = open("silence", TalkPosition::stands(0), "");
+        let mut state = open("silence", TalkPosition::step_end(0), "");
         press(&mut state, on);
         assert_eq!(show(&state).stop, QUESTION);
         press(&mut state, back);
-        assert_eq!(show(&state).stop, TalkPosition::stands(0));
+        assert_eq!(show(&state).stop, TalkPosition::step_end(0));
     }
 }
 
 #[test]
 fn an_experiment_has_the_keys_of_the_lab_and_ends_at_the_same_step() {
     for ends in ["r", "f5", "esc esc esc esc"] {
-        let mut state = open("silence", TalkPosition::stands(0), "");
+        let mut state = open("silence", TalkPosition::step_end(0), "");
         let before = screen(&mut state);
         press(&mut state, "x right . 1");
         assert!(screen(&mut state).contains("experiment"));
         press(&mut state, ends);
-        assert_eq!((state.place, screen(&mut state)), (OpenScreen::Lab, before), "{ends}");
+        assert_eq!((state.open_screen, screen(&mut state)), (OpenScreen::Lab, before), "{ends}");
     }
 }
 
@@ -111,12 +111,12 @@ fn answering_never_injects_a_fault() {
 #[test]
 fn a_fault_after_a_failover_targets_the_new_leader() {
     for beat in [2, 4, 7] {
-        let mut state = open("silence", TalkPosition::stands(beat), "");
+        let mut state = open("silence", TalkPosition::step_end(beat), "");
         press(&mut state, "1");
         app::tick(&mut state, 33_000, &mut || true);
         press(&mut state, ". .");
-        let n3 = &state.lab.as_ref().unwrap().session.scene().nodes[2];
-        assert_eq!(n3.life, ProcessState::Down, "step {beat}");
+        let n3 = &state.lab.as_ref().unwrap().session.snapshot().nodes[2];
+        assert_eq!(n3.process_state, ProcessState::Down, "step {beat}");
     }
 }
 
@@ -150,13 +150,16 @@ fn invalid_counts_are_refused_without_trapping_the_speaker() {
     assert!(screen(&mut state).contains("Found 1 number; expected 3"));
     assert_eq!(show(&state).stop, QUESTION);
     press(&mut state, "pagedown");
-    assert_eq!((show(&state).stop, votes(&state).second), (TalkPosition::stands(1), vec![1, 9, 0]));
+    assert_eq!(
+        (show(&state).stop, votes(&state).second),
+        (TalkPosition::step_end(1), vec![1, 9, 0])
+    );
 }
 
 #[test]
 #[ignore = "slow"]
 fn votes_are_bars_as_long_as_their_shares() {
-    for (name, stop) in [("silence", QUESTION), ("facebook-2021", TalkPosition::begins(1))] {
+    for (name, stop) in [("silence", QUESTION), ("facebook-2021", TalkPosition::step_start(1))] {
         let mut state = open(name, stop, "");
         press(&mut state, "6 space 3 space 1 enter");
         assert!(!screen(&mut state).contains("60%"));
@@ -180,9 +183,9 @@ fn votes_are_bars_as_long_as_their_shares() {
 fn answers_and_explanations_are_whole_on_a_small_screen() {
     for name in FORMER_TALKS {
         let talk = former_talk(name);
-        let mut state = open(name, TalkPosition::OPENS, "");
-        for stop in talk.stops().filter(|stop| stop.phase == Phase::Stands) {
-            let Some(question) = &talk.beats[stop.beat].asks else { continue };
+        let mut state = open(name, TalkPosition::TITLE, "");
+        for stop in talk.stops().filter(|stop| stop.phase == Phase::StepEnd) {
+            let Some(question) = &talk.steps[stop.step_index].poll else { continue };
             controllers::navigate_talk::stand(&mut state, stop);
             let shown = screen(&mut state).split_whitespace().collect::<Vec<_>>().join(" ");
             for answer in &question.answers {
@@ -195,8 +198,8 @@ fn answers_and_explanations_are_whole_on_a_small_screen() {
 #[test]
 fn talk_keys_can_be_rebound() {
     let keys = r#"{ "talk-next": ["space", "enter"], "talk-blank": ["x"], "talk-previous": [] }"#;
-    let mut state = open("silence", TalkPosition::OPENS, keys);
-    assert!(state.said.is_empty(), "{:?}", state.said);
+    let mut state = open("silence", TalkPosition::TITLE, keys);
+    assert!(state.toast_history.is_empty(), "{:?}", state.toast_history);
     let shown = screen(&mut state);
     assert!(shown.contains("Space next  x blank"), "{shown}");
     press(&mut state, "space enter pageup x");
@@ -208,10 +211,10 @@ fn talk_keys_can_be_rebound() {
 
 #[test]
 fn touch_buttons_move_through_a_talk() {
-    let mut state = open("silence", TalkPosition::stands(0), "");
+    let mut state = open("silence", TalkPosition::step_end(0), "");
     let buttons = touch_buttons::of(&state);
-    assert!(buttons.iter().all(|button| Button::pressed(&button.key).is_some()), "{buttons:?}");
-    press(&mut state, &buttons.iter().find(|button| button.does == "next").unwrap().key);
+    assert!(buttons.iter().all(|button| Button::parse_key(&button.key).is_some()), "{buttons:?}");
+    press(&mut state, &buttons.iter().find(|button| button.label == "next").unwrap().key);
     assert_eq!(show(&state).stop, QUESTION);
 }
 

@@ -12,7 +12,7 @@ use faultlab::lab::{RunCommand, Scenario, Seek, Session};
 use faultlab::protocols::ProtocolSpec;
 use faultlab::protocols::raft::RaftSpec;
 use faultlab::sim::{Address, CrashDurability, EventId, Instant, Span};
-use faultlab::tui::views::{self, draw};
+use faultlab::tui::overview::details::draw;
 use faultlab::tui::{Pane, RunView, Selection, Theme, ViewOptions};
 use faultlab::workloads::WorkloadSpec;
 use ratatui::buffer::Buffer;
@@ -79,8 +79,8 @@ fn leader_cut_off() -> Session {
 }
 
 fn leader(session: &Session) -> Address {
-    let nodes = session.scene().nodes;
-    let leads = nodes.iter().find(|node| node.glance.leader == Some(node.address));
+    let nodes = session.snapshot().nodes;
+    let leads = nodes.iter().find(|node| node.status.leader == Some(node.address));
     leads.expect("somebody leads").address
 }
 
@@ -92,10 +92,11 @@ fn screen(
     look: impl FnOnce(&mut ViewOptions<'_>),
     theme: &Theme,
 ) -> Buffer {
-    let scene = session.scene();
+    let scene = session.snapshot();
     let active = session.active_findings();
     let faults = session.faults();
-    let moment = RunView { session, scene: &scene, standing: &active, faults: &faults, chains };
+    let moment =
+        RunView { session, snapshot: &scene, active_findings: &active, faults: &faults, chains };
     let mut options = ViewOptions::at_rest(theme);
     look(&mut options);
     let mut buf = Buffer::empty(Rect::new(0, 0, size.0, size.1));
@@ -333,11 +334,16 @@ fn no_view_panics_at_any_size() {
     let crashed = leader_crashed();
     let theme = Theme::default();
     for session in [&past, &crashed, &Session::new(scenario(60, "Sixty"), 3)] {
-        let scene = session.scene();
+        let scene = session.snapshot();
         let active = session.active_findings();
         let faults = session.faults();
-        let moment =
-            RunView { session, scene: &scene, standing: &active, faults: &faults, chains: &[] };
+        let moment = RunView {
+            session,
+            snapshot: &scene,
+            active_findings: &active,
+            faults: &faults,
+            chains: &[],
+        };
         let last = EventId(session.next_record().0.saturating_sub(1));
         let targets = [
             Selection::Nothing,
@@ -351,7 +357,7 @@ fn no_view_panics_at_any_size() {
             options.target = targets[usize::from(width + height) % targets.len()];
             options.event = (width % 2 == 0).then_some(last);
             options.scroll = usize::from(height) * 7;
-            for view in views::VIEWS {
+            for view in faultlab::tui::overview::details::VIEWS {
                 options.focus = view.pane();
                 let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
                 let mut hits = Vec::new();
@@ -384,11 +390,12 @@ fn explained(session: &Session) -> Vec<Chain> {
         found.map(|finding| (*finding).clone()).collect()
     };
     let (errors, failures) = (of(false), of(true));
-    let via = errors[0].event;
-    let named = |id, confirmed| Named { fault: faultlab::sim::FaultId(id), via, confirmed };
+    let first_effect = errors[0].event;
+    let named =
+        |id, confirmed| Named { fault: faultlab::sim::FaultId(id), first_effect, confirmed };
     let contained = Containment {
-        by: "quorum",
-        at: via,
+        mechanism: "quorum",
+        at: first_effect,
         text: "a majority went on".to_owned(),
         confirmed: Some(true),
     };

@@ -75,7 +75,8 @@ fn enter_expands_the_events_around_the_selected_row() {
     let mut state = crashed();
     press(&mut state, KeyCode::Char('c'));
     let lab = state.lab.as_mut().expect("a run is open");
-    let stopped = lab.session.milestones().find(|one| matches!(one.what, MilestoneEvent::Life(..)));
+    let stopped =
+        lab.session.milestones().find(|one| matches!(one.event, MilestoneEvent::StateChanged(..)));
     lab.event = stopped.map(|stopped| stopped.record);
     assert!(!text(&mut state, 100, 30).contains("n3: election timeout"));
     press(&mut state, KeyCode::Enter);

@@ -63,11 +63,11 @@ fn builtin_slides_are_short_true_and_whole() {
         for stop in talk.stops() {
             stand(&mut state, stop);
             let small = text(&mut state, 80, 24);
-            let answers = talk.beats[stop.beat]
-                .asks
+            let answers = talk.steps[stop.step_index]
+                .poll
                 .iter()
                 .flat_map(|it| &it.answers)
-                .filter(|_| stop.phase != Phase::Opens);
+                .filter(|_| stop.phase != Phase::Title);
             assert!(
                 answers.clone().all(|it| small.contains(it.text())) && !small.contains('…'),
                 "{small}"
@@ -117,7 +117,7 @@ fn a_mistake_is_reported_at_its_slide() {
 #[test]
 fn an_answer_is_told_only_once_the_run_has_shown_it() {
     let mut state = open("talk/blocking/3");
-    assert_eq!(state.show.as_ref().unwrap().stop, TalkPosition::begins(2));
+    assert_eq!(state.presenter.as_ref().unwrap().stop, TalkPosition::step_start(2));
     let is_told = |state: &mut State| ["✓", "keep the key"].map(|it| words(state).contains(it));
     assert_eq!(is_told(&mut state), [false; 2]);
     let mut state = open("talk/silence/2");
@@ -145,9 +145,9 @@ fn every_textbook_moment_is_presented_with_all_its_captions() {
     for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/assets/moments")).unwrap() {
         let path = file.unwrap().path();
         let mut state = open(&format!("talk/{}", path.file_stem().unwrap().display()));
-        let talk = state.show.as_ref().unwrap().talk.clone();
+        let talk = state.presenter.as_ref().unwrap().talk.clone();
         assert_eq!(rehearse(&talk, 1).1, [""; 0], "{}", talk.title);
-        let said: String = talk.beats.iter().map(|it| it.says.as_str()).collect();
+        let said: String = talk.steps.iter().map(|it| it.caption.as_str()).collect();
         for line in std::fs::read_to_string(path).unwrap().lines().filter(|it| !it.contains("\"//"))
         {
             let caption =
@@ -165,9 +165,9 @@ fn every_textbook_moment_is_presented_with_all_its_captions() {
 #[ignore = "slow"]
 fn every_lesson_is_presented_with_its_pictures() {
     for (name, _) in share(&faultlab::lessons::LESSONS[..faultlab::lessons::COURSE]) {
-        let talk = open(&format!("talk/{name}")).show.unwrap().talk;
+        let talk = open(&format!("talk/{name}")).presenter.unwrap().talk;
         assert_eq!(surprises(&talk, &[]), [""; 0], "{name}");
-        assert!(talk.beats.iter().filter(|it| it.asks.is_some()).count() >= 3, "{name}");
+        assert!(talk.steps.iter().filter(|it| it.poll.is_some()).count() >= 3, "{name}");
     }
 }
 
@@ -177,18 +177,18 @@ fn keys_alone_make_five_slides_of_the_same_run() {
     app::tick(&mut state, 33_000, &mut || true);
     press(&mut state, "m W enter enter D enter X right ! 1 . .");
     let nodes = |session: &faultlab::lab::Session| {
-        session.scene().nodes.iter().map(|it| it.life).collect::<Vec<_>>()
+        session.snapshot().nodes.iter().map(|it| it.process_state).collect::<Vec<_>>()
     };
     let made = nodes(state.lab.as_ref().unwrap().session());
     press(&mut state, "s pagedown");
-    let talk = state.show.as_ref().unwrap().talk.clone();
+    let talk = state.presenter.as_ref().unwrap().talk.clone();
     let headlines: Vec<_> = give(&talk, KeyTiming::Hurried, |_, _| {})
         .into_iter()
         .skip(1)
         .map(|it| it.verdict)
         .collect();
     assert_eq!(headlines, ["WRITE", "LOST", "CRASH", "TIMEOUT", "FAULT"]);
-    assert_eq!(nodes(&talk.reach(TalkPosition::stands(4), None)), made);
+    assert_eq!(nodes(&talk.simulate_to(TalkPosition::step_end(4), None)), made);
 }
 
 #[test]
@@ -215,7 +215,7 @@ fn the_lab_shows_a_homework_and_whether_it_is_solved() {
 /// Returns the colour of the first large letter.
 fn headline_colour(link: &str, slide: usize) -> ratatui::style::Color {
     let mut state = open(link);
-    stand(&mut state, TalkPosition::stands(slide - 1));
+    stand(&mut state, TalkPosition::step_end(slide - 1));
     let mut buffer = Buffer::empty(Rect::new(0, 0, 100, 30));
     app::draw::draw(&state, buffer.area, &mut buffer);
     buffer.content.iter().find(|it| it.symbol() == "█").unwrap().fg
@@ -246,13 +246,13 @@ fn a_question_keeps_the_picture_and_a_new_run_is_announced() {
         stand(&mut state, stop);
         text(&mut state, 100, 30).lines().map(str::to_owned).collect::<Vec<_>>()
     };
-    let (before, asking) = (shown(TalkPosition::stands(1)), shown(TalkPosition::begins(2)));
+    let (before, asking) = (shown(TalkPosition::step_end(1)), shown(TalkPosition::step_start(2)));
     assert_eq!(before[1..25], asking[1..25]);
     assert!(
         asking.concat().matches("locks  k1").count() == 2
             && asking.concat().contains("What will n2 do?")
     );
-    let is_new = [0, 1, 2, 3, 4].map(|it| shown(TalkPosition::stands(it))[0].contains("NEW RUN"));
+    let is_new = [0, 1, 2, 3, 4].map(|it| shown(TalkPosition::step_end(it))[0].contains("NEW RUN"));
     assert_eq!(is_new, [false, true, false, false, true]);
 }
 
@@ -266,7 +266,7 @@ fn each_talk_ends_on_a_picture_and_its_homework() {
         ("facebook-2021", "CONCLUSIONS"),
     ] {
         let mut state = open(&format!("talk/{name}"));
-        let talk = state.show.as_ref().unwrap().talk.clone();
+        let talk = state.presenter.as_ref().unwrap().talk.clone();
         stand(&mut state, talk.stops().next_back().unwrap());
         let shown = words(&mut state);
         assert!(shown.contains(drawn), "{shown}");
@@ -297,7 +297,7 @@ fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
         let seen = words(&mut state);
         (0..60).for_each(|_| press(&mut state, "."));
         press(&mut state, "1 s pagedown");
-        stand(&mut state, TalkPosition::stands(0));
+        stand(&mut state, TalkPosition::step_end(0));
         let slide = text(&mut state, 140, 44);
         assert!(seen.contains("write A") && slide.contains("write A"), "{slide}");
         let count = |label| slide.matches(label).count();
@@ -313,7 +313,7 @@ fn the_chart_of_the_facebook_talk_is_at_zero_where_its_headline_says_so() {
     let mut state = open("talk/facebook-2021");
     for (slide, is_down) in [(0, [false; 2]), (2, [false, true]), (4, [true; 2]), (10, [false; 2])]
     {
-        stand(&mut state, TalkPosition::stands(slide));
+        stand(&mut state, TalkPosition::step_end(slide));
         for (width, height) in [(100, 30), (120, 36), (200, 60)] {
             let screen = text(&mut state, width, height);
             let floors = screen.lines().filter(|it| it.contains(" 0%┤"));

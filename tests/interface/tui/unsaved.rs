@@ -46,7 +46,7 @@ fn commands(state: &State) -> Vec<(Instant, RunCommand)> {
 }
 
 fn asks(state: &State) -> bool {
-    matches!(state.over, Some(Overlay::Prompt(Prompt::Leave(_))))
+    matches!(state.overlay, Some(Overlay::Prompt(Prompt::Leave(_))))
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn each_way_to_discard_a_run_asks_every_time() {
 
         let mut state = manual_run();
         press(&mut state, &format!("{keys} s"));
-        assert!(matches!(state.over, Some(Overlay::Share(_))), "{keys}");
+        assert!(matches!(state.overlay, Some(Overlay::Share(_))), "{keys}");
         press(&mut state, &format!("esc {}", keys.trim_start_matches("d ")));
         assert!(state.quit || commands(&state) != made, "{keys}");
 

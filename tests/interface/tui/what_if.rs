@@ -44,7 +44,7 @@ fn own(state: &State) -> &Session {
 
 fn other(state: &State) -> &Session {
     let lab = state.lab.as_ref().expect("a run is open");
-    &lab.other.as_ref().expect("a comparison is open").twin.session
+    &lab.comparison.as_ref().expect("a comparison is open").run.session
 }
 
 fn type_text(state: &mut State, text: &str) {
@@ -76,7 +76,7 @@ fn words(state: &mut State) -> String {
 
 /// Lists the rows of the open menu of comparisons.
 fn rows(state: &mut State) -> Vec<String> {
-    let Some(Overlay::Prompt(Prompt::Other { items, .. })) = &state.over else {
+    let Some(Overlay::Prompt(Prompt::Other { items, .. })) = &state.overlay else {
         panic!("{}", screen(state))
     };
     items.iter().map(ToString::to_string).collect()
@@ -159,7 +159,7 @@ fn a_wrong_value_gets_its_reason_at_once_and_loses_nothing() {
         assert_eq!(play(&mut state, "enter"), shown);
         play(&mut state, "esc");
         assert_eq!((own(&state).digest(), own(&state).commands().len()), before);
-        assert!(state.lab.as_ref().is_some_and(|lab| lab.other.is_none()));
+        assert!(state.lab.as_ref().is_some_and(|lab| lab.comparison.is_none()));
     }
 }
 
@@ -188,7 +188,7 @@ fn the_changed_run_goes_on_replays_and_leads_back() {
         assert_eq!(own(&state).faults().len(), faults + 1, "{what}:\n{}", screen(&mut state));
         assert_replays(own(&state));
         play(&mut state, "esc");
-        if state.show.is_none() {
+        if state.presenter.is_none() {
             shows(&mut state, ["isn't saved"]);
             play(&mut state, "enter");
             assert_eq!(own(&state).digest(), earlier, "{what}");
@@ -310,10 +310,10 @@ fn a_split_puts_the_target_with_half_of_the_nodes() {
         // Paxos has nothing left to partition once it has chosen.
         let mut state = if name == "paxos-steady" { open(name, "space") } else { paused(name) };
         play(&mut state, keys);
-        let target = state.lab.as_ref().and_then(|lab| lab.aimed()).expect("a target");
+        let target = state.lab.as_ref().and_then(|lab| lab.target_node()).expect("a target");
         play(&mut state, "8 s");
         let nodes = own(&state).scenario().nodes;
-        let links = own(&state).scene().links;
+        let links = own(&state).snapshot().links;
         let is_near =
             |node: &Address| !links.iter().any(|link| (link.from, link.to) == (target, *node));
         let side = (1..=nodes).map(Address::Node).filter(is_near).count();
@@ -405,7 +405,7 @@ fn slide(talk: &str, headline: &str) -> State {
     state.options.reduced_motion = true;
     for _ in 0..40 {
         play(&mut state, "pagedown");
-        let stop = state.show.as_ref().expect("a talk").stop;
+        let stop = state.presenter.as_ref().expect("a talk").stop;
         if app::talk_rehearsal::look(&state, stop).verdict.eq_ignore_ascii_case(headline) {
             return state;
         }

@@ -205,7 +205,7 @@ fn partition_is_contained_by_quorum_and_retries() {
     let chain = CauseAnalysis::of_episode(&session, finding, also).finish();
     assert_eq!(blamed(&chain), [(1, Confirmed::ButFor)]);
     assert_eq!(chain.failures, []);
-    let held = |by: &str| chain.containment.iter().find(|held| held.by == by);
+    let held = |by: &str| chain.containment.iter().find(|held| held.mechanism == by);
     assert_eq!(held("quorum").expect("a majority decides").confirmed, None);
     assert_eq!(held("retry").expect("calls are tried again").confirmed, Some(true));
     assert_eq!(held("log repair").expect("the old log is repaired").confirmed, None);

@@ -31,7 +31,7 @@ fn credited_mechanisms(what: &str) -> BTreeSet<&'static str> {
             let chain =
                 CauseAnalysis::of_episode(&session, &episode.finding, &episode.also).finish();
             faults.extend(chain.faults.iter().map(|named| named.fault));
-            named.extend(chain.containment.iter().map(|held| held.by));
+            named.extend(chain.containment.iter().map(|held| held.mechanism));
         }
     }
     named

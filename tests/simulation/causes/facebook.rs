@@ -5,9 +5,7 @@ use std::ops::ControlFlow;
 
 use faultlab::experiments;
 use faultlab::lab::scenario::{builtin, overrides};
-use faultlab::lab::{
-    FaultStatus, Incident, Names, Replay, Scenario, Session, Trial, read_scenario,
-};
+use faultlab::lab::{FaultStatus, Names, Replay, Scenario, Session, Trial, read_scenario};
 use faultlab::sim::{DropReason, EventKind, Instant, ProcessState, ProtocolEvent, TraceLevel};
 
 const NAME: &str = "facebook-2021";
@@ -20,7 +18,7 @@ fn scenario() -> Scenario {
 /// service was impaired or repaired, as (time, service, description).
 fn service_events(scenario: &Scenario) -> Vec<(u64, String, &'static str)> {
     let names = Names::of(scenario);
-    let seed = Incident::find(NAME).expect("it comes along").seed;
+    let seed = 2;
     let mut events = Vec::new();
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     trial.run(Instant(scenario.until.0), |record, _| {
@@ -103,13 +101,13 @@ fn the_backbone_keeps_running_and_the_network_drops_its_messages() {
     let mut session = Session::new(scenario(), 2);
     let routers = Names::of(session.scenario()).find("backbone");
     session.advance_to(Instant(30_000_000), u64::MAX);
-    assert!(session.scene().nodes.iter().all(|node| node.life == ProcessState::Up));
+    assert!(session.snapshot().nodes.iter().all(|node| node.process_state == ProcessState::Up));
     let (mut sent, mut dropped) = (0, 0);
     for record in session.newest_records().take(20_000) {
         let is_router = record.who.is_some_and(|who| routers.contains(&who));
         match record.what {
             EventKind::Sent { .. } if is_router => sent += 1,
-            EventKind::Withheld { why: DropReason::LinkDown, .. } => dropped += 1,
+            EventKind::Dropped { why: DropReason::LinkDown, .. } => dropped += 1,
             EventKind::Delivered { from, .. } => assert!(!is_router && !routers.contains(&from)),
             _ => {}
         }

@@ -40,7 +40,7 @@ fn evaluate_remedies(session: &Session) -> Remedies {
 
 fn outcome_of(remedies: &[Remedy], name: &str) -> &'static str {
     let of = |remedy: &&Remedy| remedy.change.name() == name;
-    remedies.iter().find(of).unwrap_or_else(|| panic!("{name} was tried")).outcome.word()
+    remedies.iter().find(of).unwrap_or_else(|| panic!("{name} was tried")).outcome.label()
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn check_quorum_remedies_an_asymmetric_partition() {
     assert_eq!(outcome_of(&of_chain, "CheckQuorum"), "prevented");
     assert_eq!(outcome_of(&of_chain, "PreVote"), "no difference");
     assert_eq!(all.dormant(&chain, &of_chain), ["CheckQuorum disabled"]);
-    let said = &remedy_search::tell(&of_chain)[0];
+    let said = &remedy_search::summarise_fixes(&of_chain)[0];
     assert!(said.starts_with("With CheckQuorum on, this would not have happened"), "{said}");
 }
 
@@ -103,7 +103,7 @@ fn failure_from_a_leader_crash_is_likely_from_the_start() {
     let chain = chain(&session);
     let mut decided = FailureProbability::new(&session, &chain);
     decided.finish();
-    assert!(decided.odds().iter().all(|odds| odds.failed * 10 >= odds.of * 9));
+    assert!(decided.samples().iter().all(|odds| odds.failed * 10 >= odds.of * 9));
     assert_eq!(decided.moment(), None);
 }
 
@@ -152,7 +152,7 @@ fn idempotency_keys_are_the_remedy_for_a_write_that_was_applied_twice() {
     let all = evaluate_remedies(&session).of(&chain(&session));
     let keys = Change::Switch { switch: "idempotency", on: true };
     let remedy = all.iter().find(|remedy| remedy.change == keys).expect("it was tried");
-    assert_eq!((remedy.outcome.word(), remedy.is_apt), ("prevented", true));
+    assert_eq!((remedy.outcome.label(), remedy.is_apt), ("prevented", true));
 }
 
 fn relevant_remedies(text: &str, property: &str) -> Vec<String> {

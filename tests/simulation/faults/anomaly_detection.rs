@@ -21,7 +21,9 @@ fn reports(misses: u16, seed: u64) -> Vec<(Instant, Address, bool)> {
     Trial::new(&scenario, seed, TraceLevel::Milestones).run(
         Instant(scenario.until.0),
         |record, _| {
-            if let EventKind::Client(ClientReport::Judged { node, healthy, .. }) = record.what {
+            if let EventKind::Client(ClientReport::HealthChanged { node, healthy, .. }) =
+                record.what
+            {
                 reports.push((record.at, node, healthy));
             }
             ControlFlow::Continue(())

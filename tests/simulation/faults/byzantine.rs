@@ -38,7 +38,7 @@ fn property_state(trial: &Trial, property: &str) -> State {
 
 fn first_node_state(trial: &Trial) -> &'static str {
     let node = trial.oracles().truth().member(Address::Node(1));
-    node.expect("there is a first node").life.word()
+    node.expect("there is a first node").process_state.name()
 }
 
 fn contained(records: &[Record], name: &str) -> usize {

@@ -45,7 +45,7 @@ fn node(number: u16) -> Target {
 
 fn state_changes(records: &[Record]) -> Vec<(Address, Instant, ProcessState)> {
     let process_state = |record: &Record| match record.what {
-        EventKind::Life(process_state) => Some((record.who?, record.at, process_state)),
+        EventKind::StateChanged(process_state) => Some((record.who?, record.at, process_state)),
         _ => None,
     };
     records.iter().filter_map(process_state).collect()
@@ -53,7 +53,7 @@ fn state_changes(records: &[Record]) -> Vec<(Address, Instant, ProcessState)> {
 
 fn applied_primitives(records: &[Record]) -> Vec<FaultPrimitive> {
     let primitive = |record: &Record| match &record.what {
-        EventKind::Pulled { lever: primitive, .. } => Some(FaultPrimitive::clone(primitive)),
+        EventKind::PrimitiveApplied { primitive, .. } => Some(FaultPrimitive::clone(primitive)),
         _ => None,
     };
     records.iter().filter_map(primitive).collect()
@@ -75,7 +75,7 @@ fn crash_duration_starts_when_it_takes_effect() {
     assert!(fell > Instant(100_000), "nobody leads at first");
     assert_eq!((again, rose), (who, fell + down));
     let only = NodeSelector::Only(vec![who]);
-    let disk = FaultPrimitive::Disk { node: only.clone(), mood: CrashDurability::Wiped };
+    let disk = FaultPrimitive::Disk { node: only.clone(), durability: CrashDurability::Wiped };
     assert_eq!(
         applied_primitives(&records),
         [disk, FaultPrimitive::Power { node: only, to: ProcessState::Down }]
@@ -124,7 +124,7 @@ fn asymmetric_partition_drops_one_direction() {
         let records = play(&scenario(vec![("2s", fault)]));
         let mut dropped = 0;
         for record in &records {
-            let EventKind::Withheld { from, why: DropReason::Fault(_), .. } = record.what else {
+            let EventKind::Dropped { from, why: DropReason::Fault(_), .. } = record.what else {
                 continue;
             };
             dropped += 1;
@@ -240,21 +240,21 @@ fn a_leak_is_latent_then_gray_then_complete_at_the_node_where_it_began() {
     };
     let pause = FaultSpec::Pause { node: Target::Leader, lasts: Some(Span::secs(1)) };
     let records = play(&scenario(vec![("1s", spec(1_000, 500)), ("1.2s", pause)]));
-    let first = applied_primitives(&records)[0].held().expect("a leader was found").to_vec();
+    let first = applied_primitives(&records)[0].targets().expect("a leader was found").to_vec();
     let end = FaultPrimitive::Power { node: NodeSelector::Only(first), to: ProcessState::Down };
     assert_eq!(applied_primitives(&records).last(), Some(&end), "whoever leads by then");
     let records = play(&scenario(vec![("1s", spec(2_000, 1_000))]));
     let primitives = applied_primitives(&records);
     let first =
-        primitives.first().and_then(FaultPrimitive::held).expect("a leader was found").to_vec();
+        primitives.first().and_then(FaultPrimitive::targets).expect("a leader was found").to_vec();
     let leaks = |primitive: &&FaultPrimitive| matches!(primitive, FaultPrimitive::Gray { .. });
     assert!(
-        primitives.iter().filter(leaks).all(|primitive| primitive.held() == Some(&first)),
+        primitives.iter().filter(leaks).all(|primitive| primitive.targets() == Some(&first)),
         "{primitives:?}"
     );
     assert!(primitives.iter().filter(leaks).count() > 8, "it grows in steps");
     let lost = records.iter().filter(|r| match r.what {
-        EventKind::Withheld { why: DropReason::Fault(fault), .. } => fault.0 == 1,
+        EventKind::Dropped { why: DropReason::Fault(fault), .. } => fault.0 == 1,
         _ => false,
     });
     assert!(lost.clone().count() > 0, "at last it loses calls");
@@ -271,7 +271,7 @@ fn a_gray_link_spares_the_peers() {
     let records = play(&scenario(vec![("0s", link)]));
     let mut lost = 0;
     for record in &records {
-        if let EventKind::Withheld { from, .. } = record.what {
+        if let EventKind::Dropped { from, .. } = record.what {
             let to = record.who.expect("somebody would have received it");
             assert_ne!(from.is_node(), to.is_node(), "{from} to {to}");
             lost += 1;
@@ -311,7 +311,7 @@ fn leader_target_is_rejected_for_leaderless_protocols() {
         let mut scenario = Scenario::plain("who leads", (entry.make)(), 4);
         scenario.until = Span::secs(5);
         let leads = |record: &Record| match record.what {
-            EventKind::Noted(ProtocolEvent::Role { role, .. }) => role.leads(),
+            EventKind::Noted(ProtocolEvent::Role { role, .. }) => role.is_leading(),
             _ => false,
         };
         let led = play(&scenario).iter().any(leads);

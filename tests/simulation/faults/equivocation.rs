@@ -46,8 +46,8 @@ fn assert_no_phantom(settings: &str, node: &str, stops: &[&str]) {
             });
             // Forking also checks for leaked message handles.
             let actual = trial.world().fork().scene().nodes;
-            let traced = trial.oracles().truth().members().map(|(_, member)| member.life);
-            assert!(traced.eq(actual.iter().map(|node| node.life)), "{text}");
+            let traced = trial.oracles().truth().members().map(|(_, member)| member.process_state);
+            assert!(traced.eq(actual.iter().map(|node| node.process_state)), "{text}");
         }
     }
 }

@@ -58,19 +58,19 @@ fn mixed(protocol: &str, (fewest, most): (u16, u16), seed: u64) -> Scenario {
     // Limit a single-node cluster to crash-recovery faults, because partitions and link faults need
     // at least two nodes.
     let only = (nodes == 1).then_some("crash-recovery");
-    for (only, strikes, salt) in [(only, 3, 0), (only.or(Some(more)), 1, 7)] {
+    for (only, fault_count, salt) in [(only, 3, 0), (only.or(Some(more)), 1, 7)] {
         let fault_mix = FaultMix {
             nodes,
-            led: scenario.protocol.has_leader(),
-            strikes,
+            has_leader: scenario.protocol.has_leader(),
+            fault_count,
             from: Span::millis(200),
             until: Span::secs(7),
             only: only.map(str::to_owned),
-            liars: vec![Address::Node(nodes)],
+            byzantine_nodes: vec![Address::Node(nodes)],
             amnesia: false,
         };
-        let strikes = storm(seed ^ salt, &fault_mix).into_iter().zip(1..);
-        scenario.faults.extend(strikes.map(|(scheduled, k)| PlannedFault {
+        let fault_count = storm(seed ^ salt, &fault_mix).into_iter().zip(1..);
+        scenario.faults.extend(fault_count.map(|(scheduled, k)| PlannedFault {
             id: format!("strike-{salt}-{k}"),
             at: scheduled.at,
             until: Some(scheduled.until),

@@ -50,7 +50,7 @@ fn names(chain: &Chain) -> Vec<u32> {
 }
 
 fn contained(chain: &Chain, by: &str) -> Option<bool> {
-    chain.containment.iter().find(|containment| containment.by == by)?.confirmed
+    chain.containment.iter().find(|containment| containment.mechanism == by)?.confirmed
 }
 
 /// A retry storm keeps the cluster overloaded after the load surge that triggered it has ended.
@@ -133,7 +133,7 @@ fn staged_rollout_stops_at_the_first_unhealthy_node() {
     let guarded = scenario("raft-s9-staged-rollout");
     let mut changed = Vec::new();
     verdicts(&guarded, 1, |record| {
-        if let EventKind::Pulled { lever: primitive, .. } = &record.what
+        if let EventKind::PrimitiveApplied { primitive, .. } = &record.what
             && let FaultPrimitive::Link { from, .. } = &**primitive
             && let [only] = from.members()
         {
@@ -156,14 +156,14 @@ fn circuit_breaker_avoids_a_crashed_node() {
             // Make clients retry quickly and pick nodes in turn, so that they keep trying the
             // crashed node.
             spec.retry = RetrySpec::Fixed { wait: Span::millis(1), attempts: 10 };
-            spec.pick = faultlab::workloads::EndpointPolicy::InTurn;
+            spec.routing = faultlab::workloads::EndpointPolicy::RoundRobin;
         }
         if breaker {
             crashed.mechanisms.push(Mechanism::CircuitBreaker);
         }
         let (mut suppressed, mut opened) = (0, 0);
         let late = verdicts(&crashed, 1, |record| match record.what {
-            EventKind::Client(ClientReport::Spared { .. }) => suppressed += 1,
+            EventKind::Client(ClientReport::Suppressed { .. }) => suppressed += 1,
             EventKind::Client(ClientReport::Circuit { .. }) => opened += 1,
             _ => {}
         });

@@ -79,7 +79,8 @@ fn watchdog_turns_a_hung_disk_into_a_crash() {
     let guarded = "mechanisms: [Retry, Idempotency, DiskWatchdog], \
                    faults: [(id: \"f\", at: \"3s\", fault: FrozenDisk(node: Leader))]";
     let (records, verdicts) = play(&scenario("Raft()", guarded), 1);
-    let stops = records.iter().find(|record| record.what == EventKind::Life(ProcessState::Down));
+    let stops =
+        records.iter().find(|record| record.what == EventKind::StateChanged(ProcessState::Down));
     let stops = stops.expect("it stops");
     assert!(stops.at.since(Instant(3_000_000)) < Span::millis(1_200), "{}", stops.at);
     let next = leaders(&records).into_iter().find(|(at, _)| *at > stops.at);
@@ -106,7 +107,8 @@ fn slow_disk_delays_requests_only_on_the_leader() {
 fn full_disk_causes_a_crash_loop_that_the_cluster_tolerates() {
     let full = "faults: [(id: \"f\", at: \"3s\", until: \"6s\", fault: FullDisk(node: Leader))]";
     let (records, verdicts) = play(&scenario("Raft()", full), 1);
-    let stops = records.iter().filter(|record| record.what == EventKind::Life(ProcessState::Down));
+    let stops =
+        records.iter().filter(|record| record.what == EventKind::StateChanged(ProcessState::Down));
     assert!(stops.count() > 2, "it is started again, and has to write again");
     assert!(written(&records, 4, 6) > 100);
     for property in ["durable", "progress", "linearizable"] {
@@ -122,7 +124,7 @@ fn fault_waits_for_its_trigger_event() {
         let faults = format!("faults: [(id: \"f\", at: \"2s\", fault: {fault})]");
         let (records, _) = play(&scenario("Raft()", &faults), 1);
         let state_changes =
-            records.iter().filter(|record| matches!(record.what, EventKind::Life(_)));
+            records.iter().filter(|record| matches!(record.what, EventKind::StateChanged(_)));
         let state_changes: Vec<Instant> = state_changes.map(|record| record.at).collect();
         (records, state_changes)
     };
@@ -147,7 +149,9 @@ fn leader_and_target_includes_the_current_leader() {
     let (records, _) = play(&scenario("Raft()", cut), 1);
     let first = leaders(&records)[0].1;
     let targets = records.iter().find_map(|record| match &record.what {
-        EventKind::Pulled { lever: primitive, .. } => primitive.held().map(<[Address]>::to_vec),
+        EventKind::PrimitiveApplied { primitive, .. } => {
+            primitive.targets().map(<[Address]>::to_vec)
+        }
         _ => None,
     });
     let targets = targets.expect("a primitive was applied");

@@ -185,7 +185,8 @@ fn every_lost_write_and_wrong_read_is_reported() {
                 stores.extend(stores_after_restart(&scenario, seed, wait));
             }
         }
-        let promises_freshness = build_simulation::judged(&scenario).contains(&FRESHNESS[0]);
+        let promises_freshness =
+            build_simulation::checked_properties(&scenario).contains(&FRESHNESS[0]);
         let harms: [(&str, Option<&Request>, &[&str]); 3] = [
             ("lost write", history.lost_write(&stores, end), &DURABILITY),
             ("invented read", history.invented_read(), &CORRECTNESS),

@@ -29,7 +29,7 @@ impl Circuits {
                 };
                 (!is_allowed).then_some("only a trial decides a circuit that has opened")
             }
-            ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. } => {
+            ClientReport::Returned { call, .. } | ClientReport::Abandoned { call, .. } => {
                 let mut circuits = self.0.values();
                 let is_awaited = circuits
                     .any(|(state, trial)| *state == Circuit::HalfOpen && trial.key() == call.key());

@@ -47,7 +47,7 @@ impl Run {
         let mut sink = TraceSink::new(TraceLevel::Milestones);
         let world = build_simulation::world(scenario, seed, &mut sink);
         let driver = Driver::new(world, build_simulation::journal(scenario));
-        let oracles = build_simulation::panel(scenario);
+        let oracles = build_simulation::build_oracles(scenario);
         let (findings, circuits, damaged) = Default::default();
         Run { driver, sink, oracles, findings, requests, circuits, damaged }
     }
@@ -139,7 +139,7 @@ fn awaits_only_requests(oracles: &OracleSet, cluster: &Cluster) -> bool {
     cluster.service == Service::Succeeds
         && verdicts
             .iter()
-            .all(|verdict| verdict.grade != Severity::Stall || verdict.property == PROGRESS)
+            .all(|verdict| verdict.severity != Severity::Stall || verdict.property == PROGRESS)
 }
 
 fn is_forbidden(finding: &Finding, cluster: &Cluster) -> bool {

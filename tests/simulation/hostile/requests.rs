@@ -52,7 +52,7 @@ impl Requests {
             }
             ClientReport::Returned { call, outcome: Outcome::Refused, .. } => (call, self.refusal),
             ClientReport::Returned { call, .. } => (call, Status::Succeeded),
-            ClientReport::GaveUp { call, .. } => (call, Status::Failed),
+            ClientReport::Abandoned { call, .. } => (call, Status::Failed),
             _ => return,
         };
         if let Some(index) = self.open.remove(&call.key()) {

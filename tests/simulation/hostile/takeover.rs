@@ -37,7 +37,7 @@ fn takeovers(case: &Case) -> Vec<u64> {
     while driver.step(end, &mut sink) {
         for record in sink.records.drain(..) {
             if let EventKind::Noted(ProtocolEvent::Role { role, .. }) = record.what
-                && role.leads()
+                && role.is_leading()
             {
                 times.push(record.at.0 / Span::millis(1).0);
             }

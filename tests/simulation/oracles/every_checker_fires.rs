@@ -34,8 +34,8 @@ fn plant(bug: &str, record: &mut Record) {
         ("aborts before it commits", E::TransactionVoted { transaction, .. }) if is_n2 => {
             E::TransactionEnded { transaction: *transaction, commit: false }
         }
-        ("never learns the outcome", E::TransactionEnded { .. }) if is_n2 => E::Relieved,
-        ("never declares a death", E::Buries(peer)) => E::Suspects(*peer),
+        ("never learns the outcome", E::TransactionEnded { .. }) if is_n2 => E::OverloadCleared,
+        ("never declares a death", E::DeclaredDead(peer)) => E::Suspects(*peer),
         ("accuses without a reason", E::Decided { slot, .. }) if is_n2 => {
             E::Accuses { culprit: Address::Node(1), slot: *slot, proof: "two prevotes" }
         }
@@ -92,7 +92,8 @@ fn silent_checkers(name: &str, attacks: &[Attack]) -> BTreeSet<&'static str> {
     let read = |(file, text): &(&str, &str)| read_scenario(file, text).expect("it is valid");
     let is_own = |(_, text): &&(&str, &str)| text.contains(&format!("protocol: {name}("));
     let built_in: Vec<Scenario> = builtin::SCENARIOS.iter().filter(is_own).map(read).collect();
-    let mut silent: BTreeSet<&str> = built_in.iter().flat_map(build_simulation::judged).collect();
+    let mut silent: BTreeSet<&str> =
+        built_in.iter().flat_map(build_simulation::checked_properties).collect();
     silent.extend(OF_LOAD.iter().chain(&OF_MONITORS));
 
     for attack in attacks {

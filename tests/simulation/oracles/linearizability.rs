@@ -79,8 +79,8 @@ fn linearizable_history(rng: &mut TestRng, shape: &HistoryParams) -> Vec<Operati
                     call: (Address::Client(client as u16 + 1), history.len() as u32 + 1),
                     op,
                     called_at: Instant(event),
-                    called: EventId(event as u32),
-                    returned: None,
+                    invocation: EventId(event as u32),
+                    response: None,
                     ended: None,
                     slot: None,
                 });
@@ -98,7 +98,7 @@ fn linearizable_history(rng: &mut TestRng, shape: &HistoryParams) -> Vec<Operati
             }
             Some((call, Some(outcome))) => {
                 history[call].ended = Some(EventId(event as u32));
-                history[call].returned = Some((Instant(event), outcome));
+                history[call].response = Some((Instant(event), outcome));
                 open[client] = None;
             }
         }
@@ -117,11 +117,11 @@ fn mutate(rng: &mut TestRng, history: &mut [Operation]) {
         .chain([None])
         .collect();
     let reads: Vec<usize> = (0..history.len())
-        .filter(|index| matches!(history[*index].returned, Some((_, Outcome::Read(_)))))
+        .filter(|index| matches!(history[*index].response, Some((_, Outcome::Read(_)))))
         .collect();
     for _ in 0..=rng.below(2) {
         let (Some(&read), Some(&value)) = (rng.pick(&reads), rng.pick(&values)) else { return };
-        let saw = history[read].returned.as_mut().expect("it was returned");
+        let saw = history[read].response.as_mut().expect("it was returned");
         saw.1 = Outcome::Read(value);
     }
 }
@@ -130,7 +130,7 @@ fn mutate(rng: &mut TestRng, history: &mut [Operation]) {
 /// that only the long checks build its 30 crates.
 fn porcupine_verdicts(histories: &[Vec<Operation>]) -> Vec<bool> {
     let describe = |operation: &Operation| {
-        let (kind, value) = match (operation.op, operation.returned) {
+        let (kind, value) = match (operation.op, operation.response) {
             (Op::Write { value, .. }, _) => ("write", Some(value)),
             (_, Some((_, Outcome::Read(value)))) => ("read", value),
             _ => return None,
@@ -139,7 +139,7 @@ fn porcupine_verdicts(histories: &[Vec<Operation>]) -> Vec<bool> {
         // last, which is equivalent to the write never taking effect.
         let end = end_of(operation).map_or(i64::MAX, |event| i64::from(event.0));
         let value = value.map_or("none".to_owned(), |value| value.to_string());
-        Some(format!("{} {end} {kind} {} {value};", operation.called.0, operation.op.key()))
+        Some(format!("{} {end} {kind} {} {value};", operation.invocation.0, operation.op.key()))
     };
     let line = |history: &Vec<_>| history.iter().filter_map(describe).collect::<String>() + "\n";
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("porcupine");
@@ -157,7 +157,7 @@ fn porcupine_verdicts(histories: &[Vec<Operation>]) -> Vec<bool> {
 }
 
 fn end_of(operation: &Operation) -> Option<EventId> {
-    operation.returned.and(operation.ended)
+    operation.response.and(operation.ended)
 }
 
 /// Checks linearizability by trying every order of the operations. Takes exponential time.
@@ -169,11 +169,11 @@ fn some_order_explains(history: &[Operation]) -> bool {
         let first_end = left.iter().filter_map(|operation| end_of(operation)).min();
         (0..left.len()).any(|index| {
             let next = left[index];
-            if first_end.is_some_and(|end| end < next.called) {
+            if first_end.is_some_and(|end| end < next.invocation) {
                 return false;
             }
             let mut store = store.clone();
-            match (next.op, next.returned) {
+            match (next.op, next.response) {
                 (Op::Write { key, value }, _) => {
                     store.insert(key, value);
                 }
@@ -195,10 +195,10 @@ fn some_order_explains(history: &[Operation]) -> bool {
 /// Truncates a history just after `event`: later operations are removed, and later responses are
 /// treated as not yet received.
 fn history_until(history: &[Operation], event: EventId) -> Vec<Operation> {
-    let begun = history.iter().filter(|operation| operation.called <= event);
+    let begun = history.iter().filter(|operation| operation.invocation <= event);
     begun
         .map(|operation| match operation.ended {
-            Some(ended) if ended > event => Operation { ended: None, returned: None, ..*operation },
+            Some(ended) if ended > event => Operation { ended: None, response: None, ..*operation },
             _ => *operation,
         })
         .collect()
@@ -221,7 +221,7 @@ fn the_checker_agrees_with_porcupine() {
         if rng.hits(75) {
             mutate(&mut rng, &mut history);
         }
-        let open = |o: &&Operation| o.returned.is_none() && matches!(o.op, Op::Write { .. });
+        let open = |o: &&Operation| o.response.is_none() && matches!(o.op, Op::Write { .. });
         given_up += history.iter().filter(open).count();
         histories.push(history);
     }
@@ -261,7 +261,7 @@ fn the_checker_agrees_with_trying_every_order() {
 
         assert!((1..=4).contains(&finding.evidence.len()), "seed {seed}: {finding:?}");
         let named = |o: &&Operation| {
-            finding.evidence.iter().any(|event| *event == o.called || Some(*event) == o.ended)
+            finding.evidence.iter().any(|event| *event == o.invocation || Some(*event) == o.ended)
         };
         let calls: Vec<Operation> = after.iter().filter(named).copied().collect();
         let seen: BTreeSet<u64> = calls.iter().filter_map(value_of).collect();
@@ -279,7 +279,7 @@ fn the_checker_agrees_with_trying_every_order() {
 
 /// Returns the value that an operation wrote or read.
 fn value_of(operation: &Operation) -> Option<u64> {
-    match (operation.op, operation.returned) {
+    match (operation.op, operation.response) {
         (Op::Write { value, .. }, _) => Some(value),
         (Op::Read { .. }, Some((_, Outcome::Read(value)))) => value,
         _ => None,
@@ -298,11 +298,11 @@ fn stale_read_is_found_in_a_long_history() {
     let old = history.iter().find_map(value_of).expect("something was written");
     let key = history.iter().find(|o| value_of(o) == Some(old)).map(|o| o.op.key());
     let read = |o: &&mut Operation| {
-        matches!(o.returned, Some((_, Outcome::Read(_)))) && Some(o.op.key()) == key
+        matches!(o.response, Some((_, Outcome::Read(_)))) && Some(o.op.key()) == key
     };
     let stale = history.iter_mut().rfind(read).expect("something was read");
     let answered = stale.ended;
-    stale.returned.as_mut().expect("it was returned").1 = Outcome::Read(Some(old));
+    stale.response.as_mut().expect("it was returned").1 = Outcome::Read(Some(old));
     let finding = check(&history).expect_err("what was long overwritten was read");
     assert_eq!((Some(finding.subject), Some(finding.event)), (key.map(Subject::Key), answered));
 }
@@ -340,7 +340,10 @@ fn random_trace(rng: &mut TestRng, records: u32) -> Vec<Record> {
                         [rng.below(4) as usize];
                 let was = std::mem::replace(&mut lives[index], process_state);
                 let boots = was == ProcessState::Down && process_state == ProcessState::Up;
-                (Some(node), if boots { EventKind::Booted } else { EventKind::Life(process_state) })
+                (
+                    Some(node),
+                    if boots { EventKind::Booted } else { EventKind::StateChanged(process_state) },
+                )
             }
             _ => (
                 Some(node),
@@ -357,7 +360,7 @@ const NODES: u16 = 4;
 
 fn end(rng: &mut TestRng, call: CallId, op: Op) -> ClientReport {
     match op {
-        _ if rng.hits(15) => ClientReport::GaveUp { call, op },
+        _ if rng.hits(15) => ClientReport::Abandoned { call, op },
         Op::Write { .. } => ClientReport::Returned { call, op, outcome: Outcome::Written },
         Op::Read { .. } => {
             let value = (!rng.hits(30)).then(|| rng.below(40));

@@ -159,7 +159,7 @@ fn assert_no_findings(cases: Vec<Case>) {
             let finished = run(&case.scenario, seed, |record| {
                 has_alarm |= matches!(
                     record.what,
-                    EventKind::Client(ClientReport::Judged { healthy: false, .. })
+                    EventKind::Client(ClientReport::HealthChanged { healthy: false, .. })
                 );
             });
             let mut findings = finished.findings;

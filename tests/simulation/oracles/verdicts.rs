@@ -55,7 +55,11 @@ fn an_acknowledged_order_that_never_arrives_is_a_failure() {
             r#"CrashStop(node: Nodes(["n2", "n3", "n4"]))"#,
         ] {
             let found = verdict(&scenario(&settings, fault, 8), 1, "order delivery");
-            assert_eq!((found.grade, found.state), (Severity::Failure, State::Violated), "{fault}");
+            assert_eq!(
+                (found.severity, found.state),
+                (Severity::Failure, State::Violated),
+                "{fault}"
+            );
             assert!(matches!(found.first.map(|it| it.subject), Some(Subject::Call(..))));
         }
     }
@@ -174,7 +178,7 @@ fn assert_monotonic(scenario: &Scenario, seed: u64) -> bool {
         let mut scenario = scenario.clone();
         let all = &mut scenario.bounds;
         (all.progress_within, all.lag) = (bound, bound);
-        build_simulation::panel(&scenario)
+        build_simulation::build_oracles(&scenario)
     });
     let (mut trial, mut mattered) = (Trial::new(scenario, seed, TraceLevel::Milestones), false);
     for now in (0..=scenario.until.0).step_by(500_000).map(Instant) {

@@ -237,7 +237,7 @@ fn every_member_rejoins_after_a_fault_has_healed() {
                 Instant(30_000_000),
                 |it, _| {
                     match it.what {
-                        EventKind::Noted(ProtocolEvent::Buries(of)) => {
+                        EventKind::Noted(ProtocolEvent::DeclaredDead(of)) => {
                             dead.insert((it.who, of));
                         }
                         EventKind::Noted(ProtocolEvent::Trusts(of)) => {

@@ -62,7 +62,7 @@ fn calls(scenario: &Scenario, seed: u64) -> (u64, u64, f64) {
             answered += 1;
             latency = latency + record.at.since(begun[&call.serial]);
         }
-        EventKind::Client(ClientReport::GaveUp { .. }) => lost += 1,
+        EventKind::Client(ClientReport::Abandoned { .. }) => lost += 1,
         _ => {}
     });
     (answered, lost, latency.as_millis_f64() / answered as f64)
@@ -161,8 +161,8 @@ fn retries_multiply_across_layers() {
     let scenario = read(&rare.replace("60s", "35s"));
     let (mut tries, mut given_up) = (0, 0);
     let calls = play(&scenario, 1, TraceLevel::Everything, |record| match &record.what {
-        EventKind::Withheld { why: DropReason::Down, .. } => tries += 1,
-        EventKind::Client(ClientReport::GaveUp { .. }) => given_up += 1,
+        EventKind::Dropped { why: DropReason::Down, .. } => tries += 1,
+        EventKind::Client(ClientReport::Abandoned { .. }) => given_up += 1,
         _ => {}
     });
     assert_eq!(state(&calls, "served"), State::Violated);

@@ -126,7 +126,9 @@ fn every_request_ends_and_frees_its_workers_and_connections() {
         trial.run(Instant(scenario.until.0), |record, _| {
             match record.what {
                 EventKind::Client(ClientReport::Called { .. }) => open += 1,
-                EventKind::Client(ClientReport::Returned { .. } | ClientReport::GaveUp { .. }) => {
+                EventKind::Client(
+                    ClientReport::Returned { .. } | ClientReport::Abandoned { .. },
+                ) => {
                     open -= 1;
                 }
                 EventKind::Sent { detail, .. } if detail.kind.nature == MessageClass::Request => {
@@ -144,8 +146,8 @@ fn every_request_ends_and_frees_its_workers_and_connections() {
             continue;
         }
         for node in (1..=scenario.nodes).map(Address::Node) {
-            let load = trial.world().pressure(node).expect("it is a service");
-            let is_idle = load.pools.iter().all(|pool| pool.taken.0 + pool.waiting == 0);
+            let load = trial.world().utilisation(node).expect("it is a service");
+            let is_idle = load.pools.iter().all(|pool| pool.in_use.0 + pool.waiting == 0);
             assert!(is_idle && load.workers.0 + load.queue.0 == 0, "{node}: {load:?}\n{text}");
         }
     }

@@ -53,7 +53,7 @@ pub fn run(services: &str, faults: &[&str], until: u32) -> Run {
             EventKind::Client(ClientReport::Returned { call, outcome, .. }) => {
                 Some((call, Some(outcome)))
             }
-            EventKind::Client(ClientReport::GaveUp { call, .. }) => Some((call, None)),
+            EventKind::Client(ClientReport::Abandoned { call, .. }) => Some((call, None)),
             _ => None,
         };
         if let Some((call, outcome)) = ended {

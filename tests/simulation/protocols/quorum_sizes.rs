@@ -33,9 +33,9 @@ fn commits(scenario: &Scenario, running: usize) -> bool {
     if scenario.protocol.entry().name != "paxos" {
         session.advance_to(Instant(1_000_000), u64::MAX);
     }
-    let scene = session.scene();
+    let scene = session.snapshot();
     let mut voters = scenario.deciders(&scene.nodes).nodes;
-    voters.sort_by_key(|node| !node.glance.role.leads());
+    voters.sort_by_key(|node| !node.status.role.is_leading());
     for node in &voters[running..] {
         let fault = FaultSpec::CrashStop { node: Target::Node(node.address) };
         session.apply(RunCommand::Inject { fault, heal_after: None });
@@ -73,7 +73,7 @@ fn a_write_commits_with_exactly_the_quorum_and_not_with_one_node_fewer() {
             );
             let scenario = read_scenario("t", &text).unwrap_or_else(|report| panic!("{report}"));
             let (voters, needed) = scenario.quorum(true);
-            let scene = Session::new(scenario.clone(), 1).scene();
+            let scene = Session::new(scenario.clone(), 1).snapshot();
             let shown = scenario.deciders(&scene.nodes);
             assert_eq!((shown.nodes.len(), shown.spare), (voters.len(), voters.len() - needed));
             let found = [needed, needed - 1].map(|running| commits(&scenario, running));

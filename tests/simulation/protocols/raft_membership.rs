@@ -24,8 +24,8 @@ fn run_builtin(name: &str, seed: u64) -> Session {
 
 /// Returns the nodes that consider themselves voting members.
 fn members(session: &Session) -> Vec<Address> {
-    let nodes = session.scene().nodes.into_iter();
-    let members = nodes.filter(|node| node.glance.role != Role::Listener);
+    let nodes = session.snapshot().nodes.into_iter();
+    let members = nodes.filter(|node| node.status.role != Role::Listener);
     members.map(|node| node.address).collect()
 }
 
@@ -99,8 +99,8 @@ fn commit_before_change_or_joint_consensus_prevents_disjoint_majorities() {
 fn pre_vote_or_check_quorum_stops_disruption_by_a_removed_node() {
     let session = run_builtin("raft-members-old-list", 1);
     let terms = |session: &Session| {
-        let nodes = session.scene().nodes.into_iter();
-        nodes.map(|node| node.glance.epoch).max().unwrap_or_default()
+        let nodes = session.snapshot().nodes.into_iter();
+        nodes.map(|node| node.status.epoch).max().unwrap_or_default()
     };
     assert!(terms(&session) > 3, "{}", terms(&session));
     for switch in ["pre_vote", "check_quorum"] {
@@ -109,8 +109,8 @@ fn pre_vote_or_check_quorum_stops_disruption_by_a_removed_node() {
         let mut other = Session::new(changed, 1);
         other.advance_to(Instant::ZERO + Span::secs(9), u64::MAX);
         let leads = |session: &Session| {
-            let scene = session.scene();
-            scene.nodes.iter().find(|node| node.glance.role.leads()).map(|node| node.address)
+            let scene = session.snapshot();
+            scene.nodes.iter().find(|node| node.status.role.is_leading()).map(|node| node.address)
         };
         assert_eq!(leads(&other), Some(Address::Node(1)), "{switch}");
     }

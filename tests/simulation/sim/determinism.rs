@@ -18,12 +18,12 @@ fn steady() -> Scenario {
 fn with_random_faults(seed: u64) -> Scenario {
     let fault_mix = FaultMix {
         nodes: 5,
-        led: true,
-        strikes: 5,
+        has_leader: true,
+        fault_count: 5,
         from: Span::millis(500),
         until: Span::secs(4),
         only: None,
-        liars: Vec::new(),
+        byzantine_nodes: Vec::new(),
         amnesia: true,
     };
     let strikes = storm(seed, &fault_mix).into_iter().enumerate();
@@ -73,7 +73,7 @@ fn planned_switch_equals_a_user_command() {
     by_hand.apply(RunCommand::Set { switch: "retry".to_owned(), on: false });
     for session in [&mut by_plan, &mut by_hand] {
         session.advance_to(Instant(3_000_000), u64::MAX);
-        assert!(session.scene().switches.contains(&("retry", false)));
+        assert!(session.snapshot().switches.contains(&("retry", false)));
     }
     assert_eq!(by_plan.digest(), by_hand.digest());
 }
@@ -127,12 +127,12 @@ fn seek_restores_the_earlier_state() {
     let mut session = Session::new(with_random_faults(3), 3);
     let mut seen = Vec::new();
     while session.position().at < Instant(5_000_000) && session.step() {
-        if session.position().moves.is_multiple_of(499) {
+        if session.position().steps.is_multiple_of(499) {
             let wrong: BTreeSet<String> =
                 session.active_findings().iter().map(|f| f.text.clone()).collect();
             let broken = session.verdicts().iter().filter(|v| v.count > 0).count();
             let known = (wrong, session.faults(), broken);
-            seen.push((session.position(), session.digest(), session.scene(), known));
+            seen.push((session.position(), session.digest(), session.snapshot(), known));
         }
     }
     let end = (session.position(), session.digest());
@@ -140,9 +140,9 @@ fn seek_restores_the_earlier_state() {
     assert!(seen.len() > 5, "the run was long enough to look around in");
     for k in [3, 0, 4, 1, 2, 4, 0] {
         let (position, digest, scene, known) = &seen[k];
-        session.seek(Seek::Moves(position.moves));
+        session.seek(Seek::Steps(position.steps));
         assert_eq!((session.position(), session.digest()), (*position, *digest));
-        let mut there = session.scene();
+        let mut there = session.snapshot();
         there.now = scene.now;
         assert_eq!(there, *scene);
         let wrong = session.active_findings().iter().map(|f| f.text.clone()).collect();
@@ -161,7 +161,7 @@ fn stepping_back_and_forward_restores_the_position() {
     session.advance_to(Instant(1_500_000), u64::MAX);
     let (position, digest) = (session.position(), session.digest());
     assert!(session.back() && session.back());
-    assert_eq!(session.position().moves, position.moves - 2);
+    assert_eq!(session.position().steps, position.steps - 2);
     assert!(session.step() && session.step());
     assert_eq!((session.position(), session.digest()), (position, digest));
 }
@@ -225,7 +225,7 @@ fn seek_finds_milestones_in_both_directions() {
     session.seek(Seek::Start);
     session.seek(Seek::Next(Some(Kind::Election)));
     let elected = session.position();
-    assert!(session.scene().nodes.iter().any(|node| node.glance.role.word() == "leader"));
+    assert!(session.snapshot().nodes.iter().any(|node| node.status.role.name() == "leader"));
     session.seek(Seek::Next(Some(Kind::Input)));
     assert!(session.position() > elected);
     session.seek(Seek::Previous(Some(Kind::Election)));

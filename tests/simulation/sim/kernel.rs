@@ -105,7 +105,7 @@ impl Client for OneWrite {
         let call = CallId { client: Address::Client(1), serial: 1, attempt: 1 };
         let op = Op::Write { key: 1, value: 42 };
         match event {
-            ClientEvent::Heard { .. } => {}
+            ClientEvent::HealthReport { .. } => {}
             ClientEvent::Timeout(_) => out.call(Address::Node(1), call, op),
             ClientEvent::Answer { outcome, .. } => {
                 out.note(ClientReport::Returned { call, op, outcome });
@@ -127,7 +127,10 @@ fn new_world(
         monitors: Vec::new(),
         topology: Topology::default(),
         network: Network::plain(Latency::Fixed(Span::millis(1))),
-        disk: DiskSpec { sync: Latency::Fixed(Span::millis(5)), mood: CrashDurability::Durable },
+        disk: DiskSpec {
+            sync: Latency::Fixed(Span::millis(5)),
+            durability: CrashDurability::Durable,
+        },
         service: Service::default(),
         seed: 1,
     };
@@ -243,7 +246,8 @@ fn early_response_skips_the_disk_and_cites_its_fault() {
     // The response arrives at 3 ms: the client sends at 1 ms, and each direction takes 1 ms. It
     // does not wait for the disk write, which completes at 7 ms.
     assert_eq!(returned_at(&sink.records), Some(Instant(3_000)));
-    let applied = sink.records.iter().find(|r| matches!(r.what, EventKind::Pulled { .. }));
+    let applied =
+        sink.records.iter().find(|r| matches!(r.what, EventKind::PrimitiveApplied { .. }));
     let applied = applied.expect("a primitive was applied").id;
     let answer = sink.records.iter().find(|r| {
         matches!(r.what, EventKind::Sent { to: Address::Client(1), .. }) && r.at == Instant(2_000)
@@ -261,13 +265,13 @@ fn follow_up_primitive_targets_the_same_node() {
             StartCondition::NOW,
             FaultPrimitive::Power { node: only(2), to: ProcessState::Paused },
         )],
-        then: vec![(Span::millis(4), power(ProcessState::Down))],
+        follow_ups: vec![(Span::millis(4), power(ProcessState::Down))],
         ..Plan::default()
     };
     world.apply(Instant(500), &Input::Inject(FaultId(1), plan), &mut sink);
     run(&mut world, &mut sink, 20);
     let state_changes = sink.records.iter().filter_map(|record| match record.what {
-        EventKind::Life(process_state) => Some((record.who, record.at, process_state)),
+        EventKind::StateChanged(process_state) => Some((record.who, record.at, process_state)),
         _ => None,
     });
     let n2 = Some(node(2));
@@ -288,7 +292,7 @@ fn durability_mode_decides_what_a_crash_loses() {
     ] {
         let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
         let primitives = vec![
-            FaultPrimitive::Disk { node: only(1), mood: durability },
+            FaultPrimitive::Disk { node: only(1), durability: durability },
             FaultPrimitive::Power { node: only(1), to: ProcessState::Down },
         ];
         inject(&mut world, &mut sink, crash_ms, primitives);
@@ -308,7 +312,8 @@ fn write_cache_loses_acknowledged_writes_on_power_failure() {
     // The disk acknowledges the write at 7 ms, but makes it durable only `after` ms later. Power
     // fails at 9.5 ms, so the write survives with `after` = 1 and is lost with `after` = 5.
     for (after, kept) in [(1, true), (5, false)] {
-        let unsynced = |setup: &mut Setup<_, _>| setup.disk.mood = CrashDurability::UnsyncedLost;
+        let unsynced =
+            |setup: &mut Setup<_, _>| setup.disk.durability = CrashDurability::UnsyncedLost;
         let (mut world, mut sink) = new_world(TraceLevel::Everything, unsynced);
         let setting = Setting::Flush { after: Span::millis(after) };
         inject(&mut world, &mut sink, 1, vec![FaultPrimitive::Setting { node: only(1), setting }]);
@@ -364,19 +369,19 @@ fn full_inbox_drops_messages_but_keeps_timers() {
 #[test]
 fn watchdog_notices_a_write_that_stalled_before_it_was_turned_on() {
     let (mut world, mut sink) = new_world(TraceLevel::Nothing, |_| {});
-    let hang = FaultPrimitive::Write { node: only(1), trouble: DiskFault::Hangs };
+    let hang = FaultPrimitive::Write { node: only(1), fault: DiskFault::Hangs };
     inject(&mut world, &mut sink, 1, vec![hang]);
     run(&mut world, &mut sink, 2_000);
     assert!(world.guard("disk_watchdog", true));
     run(&mut world, &mut sink, 3_500);
-    assert_eq!(world.scene().nodes[0].life, ProcessState::Down);
+    assert_eq!(world.scene().nodes[0].process_state, ProcessState::Down);
 }
 
 #[test]
 fn watchdog_outlasts_a_pause() {
     let (mut world, mut sink) = new_world(TraceLevel::Nothing, |_| {});
     assert!(world.guard("disk_watchdog", true));
-    let hang = FaultPrimitive::Write { node: only(1), trouble: DiskFault::Hangs };
+    let hang = FaultPrimitive::Write { node: only(1), fault: DiskFault::Hangs };
     inject(&mut world, &mut sink, 1, vec![hang]);
     run(&mut world, &mut sink, 500);
     let pause = FaultPrimitive::Power { node: only(1), to: ProcessState::Paused };
@@ -384,19 +389,20 @@ fn watchdog_outlasts_a_pause() {
     let plan = Plan { steps, heal_after: Some(Span::secs(1)), ..Plan::default() };
     world.apply(Instant(500_500), &Input::Inject(FaultId(2), plan), &mut sink);
     run(&mut world, &mut sink, 3_000);
-    assert_eq!(world.scene().nodes[0].life, ProcessState::Down);
+    assert_eq!(world.scene().nodes[0].process_state, ProcessState::Down);
 }
 
 #[test]
 fn one_way_link_failure_drops_one_direction_and_cites_its_fault() {
     let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
-    let cut = FaultPrimitive::Link { from: only(1), to: only(2), fate: LinkImpairment::CUT };
+    let cut = FaultPrimitive::Link { from: only(1), to: only(2), impairment: LinkImpairment::CUT };
     inject(&mut world, &mut sink, 5, vec![cut]);
     run(&mut world, &mut sink, 105);
     assert_eq!((heartbeats_received(&world, 2, 1), heartbeats_received(&world, 1, 2)), (0, 10));
-    let applied = sink.records.iter().find(|r| matches!(r.what, EventKind::Pulled { .. }));
+    let applied =
+        sink.records.iter().find(|r| matches!(r.what, EventKind::PrimitiveApplied { .. }));
     let applied = applied.expect("a primitive was applied").id;
-    let withheld = sink.records.iter().filter(|r| matches!(r.what, EventKind::Withheld { .. }));
+    let withheld = sink.records.iter().filter(|r| matches!(r.what, EventKind::Dropped { .. }));
     let mut count = 0;
     for record in withheld {
         assert_eq!(record.who, Some(node(2)));
@@ -410,12 +416,12 @@ fn one_way_link_failure_drops_one_direction_and_cites_its_fault() {
 fn omission_drops_at_the_sender_or_the_receiver() {
     for (way, at_us) in [(Direction::Send, 10_000), (Direction::Receive, 11_000)] {
         let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
-        let omit = FaultPrimitive::Omit { node: only(2), way, rate: Rate::ALWAYS };
+        let omit = FaultPrimitive::Omit { node: only(2), direction: way, rate: Rate::ALWAYS };
         inject(&mut world, &mut sink, 5, vec![omit]);
         run(&mut world, &mut sink, 15);
         let why = DropReason::Fault(FaultId(1));
         let withheld = sink.records.iter().filter(|record| match record.what {
-            EventKind::Withheld { why: w, .. } => w == why,
+            EventKind::Dropped { why: w, .. } => w == why,
             _ => false,
         });
         let at: Vec<u64> = withheld.map(|record| record.at.0).collect();
@@ -436,7 +442,7 @@ fn fault_does_not_change_unrelated_random_draws() {
     run(&mut plain, &mut sink, 500);
     let (mut faulty, mut sink) = new_world(TraceLevel::Nothing, uneven);
     let lossy = LinkImpairment { loss: Rate::ppm(500_000), ..LinkImpairment::default() };
-    let primitive = FaultPrimitive::Link { from: only(1), to: only(2), fate: lossy };
+    let primitive = FaultPrimitive::Link { from: only(1), to: only(2), impairment: lossy };
     inject(&mut faulty, &mut sink, 5, vec![primitive]);
     run(&mut faulty, &mut sink, 500);
     assert_eq!(plain.state(node(3)), faulty.state(node(3)));
@@ -450,10 +456,10 @@ fn fault_does_not_change_unrelated_random_draws() {
 fn healing_reverts_every_effect() {
     let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     let primitives = vec![
-        FaultPrimitive::Link { from: only(1), to: only(2), fate: LinkImpairment::CUT },
-        FaultPrimitive::Omit { node: only(1), way: Direction::Send, rate: Rate::ALWAYS },
+        FaultPrimitive::Link { from: only(1), to: only(2), impairment: LinkImpairment::CUT },
+        FaultPrimitive::Omit { node: only(1), direction: Direction::Send, rate: Rate::ALWAYS },
         FaultPrimitive::Power { node: only(3), to: ProcessState::Down },
-        FaultPrimitive::Disk { node: only(2), mood: CrashDurability::Wiped },
+        FaultPrimitive::Disk { node: only(2), durability: CrashDurability::Wiped },
         FaultPrimitive::Clock { node: only(2), step_us: 0, drift_ppm: 1_000 },
         FaultPrimitive::Service { node: only(1), time: Span::millis(3) },
     ];
@@ -466,7 +472,10 @@ fn healing_reverts_every_effect() {
     let healed = world.scene();
     assert!(healed.links.is_empty());
     for (node, calm) in healed.nodes.iter().zip(calm.scene().nodes) {
-        assert_eq!((node.faults.len(), node.life, node.mood), (0, ProcessState::Up, calm.mood));
+        assert_eq!(
+            (node.faults.len(), node.process_state, node.durability),
+            (0, ProcessState::Up, calm.durability)
+        );
         assert_eq!((node.service, node.clock_drift_ppm), (Span::ZERO, 0));
     }
     run(&mut world, &mut sink, 100);
@@ -478,17 +487,21 @@ fn healing_reverts_only_its_own_fault() {
     let (mut world, mut sink) = new_world(TraceLevel::Nothing, |_| {});
     run(&mut world, &mut sink, 4);
     let durability = |durability| {
-        vec![(StartCondition::NOW, FaultPrimitive::Disk { node: only(1), mood: durability })]
+        vec![(StartCondition::NOW, FaultPrimitive::Disk { node: only(1), durability: durability })]
     };
     for (k, held) in [(1, CrashDurability::UnsyncedLost), (2, CrashDurability::Wiped)] {
         let plan = Plan { steps: durability(held), ..Plan::default() };
         world.apply(Instant(4_500), &Input::Inject(FaultId(k), plan), &mut sink);
     }
-    assert_eq!(world.scene().nodes[0].mood, CrashDurability::Wiped);
+    assert_eq!(world.scene().nodes[0].durability, CrashDurability::Wiped);
     world.apply(Instant(4_600), &Input::Heal(FaultId(2)), &mut sink);
-    assert_eq!(world.scene().nodes[0].mood, CrashDurability::UnsyncedLost, "the older hold stands");
+    assert_eq!(
+        world.scene().nodes[0].durability,
+        CrashDurability::UnsyncedLost,
+        "the older hold stands"
+    );
     world.apply(Instant(4_700), &Input::Heal(FaultId(1)), &mut sink);
-    assert_eq!(world.scene().nodes[0].mood, CrashDurability::Durable);
+    assert_eq!(world.scene().nodes[0].durability, CrashDurability::Durable);
 }
 
 #[test]
@@ -590,7 +603,7 @@ fn plan_applies_steps_on_schedule_until_it_heals() {
     world.apply(Instant(500), &Input::Inject(FaultId(1), plan), &mut sink);
     run(&mut world, &mut sink, 200);
     let state_changes = sink.records.iter().filter_map(|record| match record.what {
-        EventKind::Life(process_state) => Some((record.at.0, process_state)),
+        EventKind::StateChanged(process_state) => Some((record.at.0, process_state)),
         _ => None,
     });
     let state_changes: Vec<_> = state_changes.collect();

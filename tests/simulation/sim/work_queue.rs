@@ -77,7 +77,7 @@ impl Client for BurstClient {
     fn step(&mut self, event: ClientEvent, out: &mut ClientOutbox) {
         let op = Op::Write { key: 1, value: 1 };
         match event {
-            ClientEvent::Heard { .. } => {}
+            ClientEvent::HealthReport { .. } => {}
             ClientEvent::Timeout(_) => {
                 for serial in 1..=self.0 {
                     let call = CallId { client: Address::Client(1), serial, attempt: 1 };
@@ -99,7 +99,8 @@ fn node(k: u16) -> Address {
 
 /// Creates two nodes with a service time of 10 ms and a queue capacity of four.
 fn new_world(calls: u32, change: impl FnOnce(&mut Service)) -> (TestWorld, TraceSink) {
-    let mut service = Service { call: Span::millis(10), room: 4, ..Service::default() };
+    let mut service =
+        Service { request_time: Span::millis(10), queue_capacity: 4, ..Service::default() };
     change(&mut service);
     let setup = Setup {
         protocol: Responder,
@@ -108,7 +109,10 @@ fn new_world(calls: u32, change: impl FnOnce(&mut Service)) -> (TestWorld, Trace
         monitors: Vec::new(),
         topology: Topology::default(),
         network: Network::plain(Latency::Fixed(Span::millis(1))),
-        disk: DiskSpec { sync: Latency::Fixed(Span::millis(1)), mood: CrashDurability::Durable },
+        disk: DiskSpec {
+            sync: Latency::Fixed(Span::millis(1)),
+            durability: CrashDurability::Durable,
+        },
         service,
         seed: 1,
     };
@@ -135,7 +139,7 @@ fn answers(records: &[Record]) -> Vec<(u64, bool)> {
 
 fn dropped(records: &[Record], reason: DropReason) -> usize {
     let withheld =
-        |record: &&Record| matches!(record.what, EventKind::Withheld { why, .. } if why == reason);
+        |record: &&Record| matches!(record.what, EventKind::Dropped { why, .. } if why == reason);
     records.iter().filter(withheld).count()
 }
 
@@ -167,7 +171,7 @@ fn full_queue_drops_requests_and_reports_overload_and_recovery() {
     assert!(dropped(&sink.records, DropReason::Overflow) >= 3);
     // The queue overflows at 2 ms, and the overload ends once the queue is half empty. Timers and
     // heartbeats keep refilling the queue, so that takes until the last request finishes at 52 ms.
-    let [(2, ProtocolEvent::Overloaded { waiting: 4 }), (52, ProtocolEvent::Relieved)] =
+    let [(2, ProtocolEvent::Overloaded { waiting: 4 }), (52, ProtocolEvent::OverloadCleared)] =
         notes(&sink.records)[..]
     else {
         panic!("{:?}", notes(&sink.records))
@@ -192,7 +196,7 @@ fn load_shedding_rejects_excess_requests_immediately() {
 fn request_flood_delays_heartbeats_without_a_bulkhead() {
     let heard = |bulkhead| {
         let (mut world, mut sink) = new_world(100, |service| {
-            (service.bulkhead, service.room) = (bulkhead, 50);
+            (service.bulkhead, service.queue_capacity) = (bulkhead, 50);
         });
         run(&mut world, &mut sink, 400);
         let spared = notes(&sink.records)
@@ -209,7 +213,7 @@ fn request_flood_delays_heartbeats_without_a_bulkhead() {
 #[test]
 fn expired_request_is_dropped_unserved() {
     let (mut world, mut sink) = new_world(5, |service| {
-        (service.deadlines, service.patience) = (true, Span::millis(25));
+        (service.deadlines, service.client_timeout) = (true, Span::millis(25));
     });
     run(&mut world, &mut sink, 100);
     // Five requests are sent at 1 ms, expire at 26 ms and take 10 ms each. The first three start in
@@ -246,7 +250,7 @@ fn load_shedding_switch_works_at_runtime_and_needs_a_service_time() {
     assert!(world.scene().switches.contains(&("load_shedding", true)));
     run(&mut world, &mut sink, 100);
     assert_eq!(dropped(&sink.records, DropReason::Shed), 3);
-    let (world, _) = new_world(8, |service| service.call = Span::ZERO);
+    let (world, _) = new_world(8, |service| service.request_time = Span::ZERO);
     let switches = world.scene().switches;
     assert!(switches.iter().all(|(switch, _)| *switch != "load_shedding"), "{switches:?}");
 }

@@ -151,7 +151,7 @@ impl AttemptLog {
 
     pub fn observe(&mut self, record: &Record) {
         let Some(cause) = first_cause(record) else { return };
-        if let EventKind::Withheld { why: reason, .. } = record.what {
+        if let EventKind::Dropped { why: reason, .. } = record.what {
             self.on_drop(cause, reason);
         }
         let Some(client @ Address::Client(_)) = record.who else { return };
@@ -197,7 +197,7 @@ impl AttemptLog {
             ClientReport::Returned { call, outcome, .. } => {
                 self.on_return(record, (call.client, call.serial), outcome);
             }
-            ClientReport::GaveUp { call, op } => {
+            ClientReport::Abandoned { call, op } => {
                 self.on_give_up(record, (call.client, call.serial), op);
             }
             _ => {}

@@ -44,7 +44,7 @@ impl Rule for Tampering {
         let Observation { record, cluster, .. } = *observation;
         let Some(node) = record.who else { return };
         match &record.what {
-            EventKind::Corrupted { spot: site } => {
+            EventKind::Corrupted { site } => {
                 log.add_event(Fact::at_node(node, ConditionKind::BitFlip(*site)), record);
             }
             EventKind::Sent { to, detail: message } => {
@@ -121,12 +121,12 @@ fn log_alterations(
 const fn alteration_by(primitive: &FaultPrimitive) -> Option<ConditionKind> {
     match primitive {
         // A Byzantine node sends false content, and `lie_kind` says what is false about it.
-        FaultPrimitive::Lie { lie: Lie::Tell { says: lie_kind, .. }, .. } => {
+        FaultPrimitive::Lie { lie: Lie::Forge { kind: lie_kind, .. }, .. } => {
             Some(ConditionKind::Falsified(Some(*lie_kind)))
         }
         FaultPrimitive::Content { .. } => Some(ConditionKind::Falsified(None)),
         FaultPrimitive::Corrupt {
-            spot: site @ (CorruptionSite::Core | CorruptionSite::Transit),
+            site: site @ (CorruptionSite::Core | CorruptionSite::Transit),
             ..
         } => Some(ConditionKind::BitFlip(*site)),
         _ => None,

@@ -49,7 +49,7 @@ impl Rule for Requests {
                 log.add_event(Fact::at_node(client, ConditionKind::BreakerOpens), record);
             }
             EventKind::Client(
-                ClientReport::GaveUp { call, .. } | ClientReport::Returned { call, .. },
+                ClientReport::Abandoned { call, .. } | ClientReport::Returned { call, .. },
             ) => {
                 self.attempts.remove(&(client, call.serial));
             }

@@ -33,10 +33,10 @@ impl Rule for FaultEffects {
     fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
         let Observation { record, cluster, .. } = *observation;
         match (&record.what, record.who) {
-            (EventKind::Pulled { fault, lever: primitive }, _) => {
+            (EventKind::PrimitiveApplied { fault, primitive }, _) => {
                 self.on_fault_applied(record, *fault, primitive, log);
             }
-            (EventKind::Life(ProcessState::Down), Some(node)) => {
+            (EventKind::StateChanged(ProcessState::Down), Some(node)) => {
                 self.on_crash(observation, node, log);
             }
             _ => {}

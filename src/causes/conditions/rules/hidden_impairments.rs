@@ -64,7 +64,7 @@ impl HiddenImpairments {
         // A primary with views sends no heartbeats. Its backups watch for progress instead.
         let is_sign_of_life =
             message.kind.nature == MessageClass::Probe || cluster.protocol.has_views;
-        let is_from_leader = leader.node == sender && leader.role.is_alone();
+        let is_from_leader = leader.node == sender && leader.role.is_leader_or_primary();
         let is_failover_overdue = record.at > self.unchallenged_since? + FAILOVER_MAX;
         (is_sign_of_life && is_from_leader && is_failover_overdue)
             .then(|| Fact::at_node(sender, UNNOTICED).caused_by(cluster.worst_fault_at(sender)))

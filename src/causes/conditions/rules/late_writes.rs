@@ -24,14 +24,14 @@ impl Rule for LateWrites {
         let Observation { record, cluster, .. } = *observation;
         let Some(node) = record.who else { return };
         match record.what {
-            EventKind::Life(ProcessState::Paused) => {
+            EventKind::StateChanged(ProcessState::Paused) => {
                 self.paused.insert(node, record.id);
             }
-            EventKind::Life(ProcessState::Down) => {
+            EventKind::StateChanged(ProcessState::Down) => {
                 self.paused.remove(&node);
             }
             // The pause is irrelevant if the node was still the primary when it resumed.
-            EventKind::Life(ProcessState::Up) if cluster.is_leader(node) => {
+            EventKind::StateChanged(ProcessState::Up) if cluster.is_leader(node) => {
                 self.paused.remove(&node);
             }
             EventKind::Delivered { .. } => self.delivery = Some(record.clone()),

@@ -60,7 +60,7 @@ impl Rule for Leadership {
             (&EventKind::Noted(ProtocolEvent::Voted { epoch, candidate }), Some(voter)) => {
                 self.on_vote(observation, Vote { voter, candidate, epoch }, log);
             }
-            (EventKind::Life(_), Some(node))
+            (EventKind::StateChanged(_), Some(node))
                 if cluster.impairment(node) == Some(Impairment::Down) =>
             {
                 self.on_crash(observation, node, log);
@@ -96,7 +96,7 @@ impl Leadership {
         if tenure.role == Role::Candidate && cluster.has_quorum(node) {
             self.hidden_impairments.on_election(log);
         }
-        let is_leader_or_primary = tenure.role.is_alone();
+        let is_leader_or_primary = tenure.role.is_leader_or_primary();
         if !is_leader_or_primary {
             self.leaders.remove(&node);
             return;

@@ -59,7 +59,7 @@ impl Rule for Messages {
             EventKind::Delivered { from, detail: message } => {
                 self.on_delivery(observation, Envelope { from: *from, to: node, message }, log);
             }
-            EventKind::Withheld { from, detail: message, why: reason } => {
+            EventKind::Dropped { from, detail: message, why: reason } => {
                 self.on_drop(
                     observation,
                     Envelope { from: *from, to: node, message },

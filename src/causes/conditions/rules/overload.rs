@@ -40,7 +40,8 @@ impl Rule for Overload {
                 log.set_open_states(&mut self.full_queues, full_queues, record);
             }
             (
-                EventKind::Noted(ProtocolEvent::Relieved) | EventKind::Life(ProcessState::Down),
+                EventKind::Noted(ProtocolEvent::OverloadCleared)
+                | EventKind::StateChanged(ProcessState::Down),
                 Some(node),
             ) => {
                 let full_queues = self.full_queues_except(node);

@@ -31,11 +31,11 @@ impl PoolWaits {
     /// Processes a record that `calls` has already seen.
     pub fn observe(&mut self, record: &Record, graph: &ServiceGraph, calls: &OpenCalls) {
         let Some(instance) = record.who else { return };
-        let Some(service) = graph.of(instance) else { return };
+        let Some(service) = graph.service_of(instance) else { return };
         match record.what {
             // A pool of this many connections is exhausted.
-            EventKind::Noted(ProtocolEvent::Taken { connections, .. }) => {
-                let pools = (0..service.needs.len()).map(|index| Pool {
+            EventKind::Noted(ProtocolEvent::PoolExhausted { connections, .. }) => {
+                let pools = (0..service.dependencies.len()).map(|index| Pool {
                     freed_at: None,
                     has_queue: u64::from(service.need(index).pool) == connections,
                 });
@@ -43,12 +43,13 @@ impl PoolWaits {
             }
             // The instance's own queue is full. Start to watch its pools, with no call waiting yet.
             EventKind::Noted(ProtocolEvent::Overloaded { .. }) => {
-                self.overloaded.insert(instance, vec![Pool::default(); service.needs.len()]);
+                self.overloaded.insert(instance, vec![Pool::default(); service.dependencies.len()]);
             }
             EventKind::Noted(
-                ProtocolEvent::Relieved | ProtocolEvent::Instance(InstanceEvent::Restarted(_)),
+                ProtocolEvent::OverloadCleared
+                | ProtocolEvent::Instance(InstanceEvent::Restarted(_)),
             )
-            | EventKind::Life(ProcessState::Down) => {
+            | EventKind::StateChanged(ProcessState::Down) => {
                 self.overloaded.remove(&instance);
             }
             _ => {}
@@ -91,12 +92,12 @@ impl PoolWaits {
     /// Lists the pools of `node` for which calls are waiting.
     pub fn facts(&self, node: Address, graph: &ServiceGraph, calls: &OpenCalls) -> Vec<Fact> {
         let Some(pools) = self.overloaded.get(&node) else { return Vec::new() };
-        let Some(service) = graph.of(node) else { return Vec::new() };
+        let Some(service) = graph.service_of(node) else { return Vec::new() };
         let mut facts = Vec::new();
         for (index, pool) in pools.iter().enumerate() {
             let dependency = service.need(index);
-            let callee_service = &graph.parts[service.needs[index]];
-            let callee = Address::Node(callee_service.first);
+            let callee_service = &graph.services[service.dependencies[index]];
+            let callee = Address::Node(callee_service.first_instance);
             // Check that the pool is still full, unless open calls cannot show that.
             if pool.has_queue
                 && (dependency.hold_connection || calls.count(node, callee) >= dependency.pool)

@@ -62,7 +62,7 @@ impl Quorum {
         node: Option<Address>,
         role: Role,
     ) -> bool {
-        if role.leads() {
+        if role.is_leading() {
             // Skip other leading roles: a blockchain may have a new proposer for every block.
             return role.is_leader_or_primary();
         }
@@ -175,7 +175,7 @@ impl<'a> Connectivity<'a> {
     fn weak_links(&self) -> Vec<Fact> {
         let mut facts = Vec::new();
         for Applied { fault, primitive } in self.cluster.primitives() {
-            let FaultPrimitive::Link { from, to, fate: link } = primitive.as_ref() else {
+            let FaultPrimitive::Link { from, to, impairment: link } = primitive.as_ref() else {
                 continue;
             };
             let from = from.members();

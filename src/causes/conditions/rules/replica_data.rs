@@ -88,7 +88,7 @@ impl Rule for Replicas {
             }
             // The node has stored a value. Its version is a timestamp and the node that assigned
             // it.
-            (EventKind::Noted(ProtocolEvent::Holds(stored)), _) => {
+            (EventKind::Noted(ProtocolEvent::ValueStored(stored)), _) => {
                 let timestamp = stored.version.0;
                 self.on_timestamp(observation, stored.value, timestamp, log);
             }

@@ -81,23 +81,27 @@ impl Rotation {
         let Some(source) = record.who else { return false };
         match record.what {
             EventKind::Noted(ProtocolEvent::Suspects(instance))
-            | EventKind::Client(ClientReport::Judged { node: instance, healthy: false, .. }) => {
-                match source {
-                    Address::Monitor(_) => {
-                        self.reports.insert(UnhealthyReport { instance, monitor: source })
-                    }
-                    _ => self.removed.insert(instance),
+            | EventKind::Client(ClientReport::HealthChanged {
+                node: instance,
+                healthy: false,
+                ..
+            }) => match source {
+                Address::Monitor(_) => {
+                    self.reports.insert(UnhealthyReport { instance, monitor: source })
                 }
-            }
+                _ => self.removed.insert(instance),
+            },
             EventKind::Noted(ProtocolEvent::Trusts(instance))
-            | EventKind::Client(ClientReport::Judged { node: instance, healthy: true, .. }) => {
-                match source {
-                    Address::Monitor(_) => {
-                        self.reports.remove(&UnhealthyReport { instance, monitor: source })
-                    }
-                    _ => self.removed.remove(&instance),
+            | EventKind::Client(ClientReport::HealthChanged {
+                node: instance,
+                healthy: true,
+                ..
+            }) => match source {
+                Address::Monitor(_) => {
+                    self.reports.remove(&UnhealthyReport { instance, monitor: source })
                 }
-            }
+                _ => self.removed.remove(&instance),
+            },
             EventKind::Call(CallEvent::ProbeFailed {
                 probe: ProbeKind::Readiness,
                 why: failure,
@@ -113,7 +117,7 @@ impl Rotation {
     fn facts(&self, cluster: &Cluster) -> Vec<Fact> {
         let mut facts = Vec::new();
         for &node in &cluster.nodes {
-            let Some(service) = self.graph.of(node) else { continue };
+            let Some(service) = self.graph.service_of(node) else { continue };
             let impairment = cluster.impairment(node);
             if self.removed.contains(&node) {
                 // Removing an impaired instance is correct, so report only a healthy one.
@@ -123,7 +127,7 @@ impl Rotation {
                     facts.push(Fact::at_node(node, ConditionKind::OutOfRotation(*failure)));
                 }
             } else if let Some(impairment) = impairment
-                && service.copies().any(|instance| cluster.impairment(instance).is_none())
+                && service.instances().any(|instance| cluster.impairment(instance).is_none())
             {
                 // The service has a healthy instance that could have taken the traffic.
                 facts.push(self.in_rotation(node, impairment));

@@ -145,7 +145,7 @@ impl Services {
             EventKind::Fired { timer } if TimerPurpose::of(timer) == Some(TimerPurpose::Retry) => {
                 self.on_retry(record, node, log);
             }
-            EventKind::Life(ProcessState::Down) => {
+            EventKind::StateChanged(ProcessState::Down) => {
                 self.calls.remove_caller(node);
                 self.added.remove(&node);
             }
@@ -266,7 +266,7 @@ impl Services {
         let impairment = if is_partitioned { None } else { cluster.impairment(callee) };
         let is_healthy = impairment.is_none() && !is_partitioned;
         let is_too_slow =
-            self.graph.of(callee).is_some_and(|service| service.often_exceeds(timeout));
+            self.graph.service_of(callee).is_some_and(|service| service.often_exceeds(timeout));
         // A client's timeout on a healthy service is only a symptom, unless the service's own work
         // often takes longer than the timeout.
         let is_from_client = !caller.is_node();
@@ -308,8 +308,10 @@ impl Services {
         let FailedCall { caller, service, instance, reason } = failure;
         let callee = instance.unwrap_or(service);
         let is_impaired = cluster.impairment(callee).is_some();
-        let has_errors =
-            self.graph.of(callee).is_some_and(|service| service.spec.error_rate > Rate::NEVER);
+        let has_errors = self
+            .graph
+            .service_of(callee)
+            .is_some_and(|service| service.spec.error_rate > Rate::NEVER);
         // The callee is the origin of an error only if it has a fault or an error rate of its own.
         // Otherwise it passes on the error of a dependency.
         let is_origin = match reason {
@@ -393,9 +395,9 @@ impl Services {
     /// When a queue accepts a message, checks whether the workers of its consumers are stuck. A
     /// queue's dependencies (`needs`) are its consumers, and `copies` are their instances.
     fn on_enqueued(&self, observation: &Observation<'_>, queue: Address, log: &mut ConditionLog) {
-        let Some(service) = self.graph.of(queue) else { return };
-        for &consumer in &service.needs {
-            for instance in self.graph.parts[consumer].copies() {
+        let Some(service) = self.graph.service_of(queue) else { return };
+        for &consumer in &service.dependencies {
+            for instance in self.graph.services[consumer].instances() {
                 self.log_stuck_workers(observation, instance, log);
             }
         }
@@ -458,7 +460,7 @@ impl Services {
     /// Returns the address of the first instance of a node's service, to identify the service. A
     /// client's address is returned unchanged.
     fn service_address(&self, node: Address) -> Address {
-        self.graph.of(node).map_or(node, |service| Address::Node(service.first))
+        self.graph.service_of(node).map_or(node, |service| Address::Node(service.first_instance))
     }
 }
 

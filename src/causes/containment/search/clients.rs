@@ -40,7 +40,7 @@ impl ContainmentSearch<'_> {
         faults: FaultSet,
     ) {
         match report {
-            ClientReport::Judged { node, healthy: false, by: probe } => {
+            ClientReport::HealthChanged { node, healthy: false, by: probe } => {
                 self.on_marked_unhealthy(record, *node, probe, faults);
             }
             ClientReport::Avoided { call, node, by: mechanism } => {
@@ -59,7 +59,7 @@ impl ContainmentSearch<'_> {
             ClientReport::Circuit { call, state: Circuit::Open, .. } if !faults.is_empty() => {
                 self.clients.opened_breakers.insert(call.client, faults);
             }
-            ClientReport::Spared { call, by: mechanism } => {
+            ClientReport::Suppressed { call, by: mechanism } => {
                 self.on_attempt_blocked(record.id, *call, mechanism, faults);
             }
             ClientReport::Retried { call, .. } if !faults.is_empty() => {

@@ -38,7 +38,7 @@ use crate::sim::{
 };
 
 /// Name of the client's per-attempt timeout.
-const ATTEMPT_TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
+const ATTEMPT_TIMER: &str = ClientTimer::AttemptTimeout { serial: 0 }.name();
 
 /// The faults and the part of the trace that a search covers.
 #[derive(Clone, Copy)]
@@ -195,7 +195,7 @@ impl ContainmentSearch<'_> {
         // The records that apply or heal a fault depend on that fault. The one that merely injects
         // it has no effect.
         if let Some(fault) = self.index.fault_records().get(&record.id) {
-            if !matches!(record.what, EventKind::Pulled { .. } | EventKind::Healed(_)) {
+            if !matches!(record.what, EventKind::PrimitiveApplied { .. } | EventKind::Healed(_)) {
                 return FaultSet::EMPTY;
             }
             let position = self.suspects.iter().position(|suspect| suspect == fault);
@@ -212,7 +212,7 @@ impl ContainmentSearch<'_> {
             EventKind::Fired { timer } if TimerPurpose::of(timer) != Some(TimerPurpose::Retry) => {
                 other_causes
             }
-            EventKind::Withheld { .. } => other_causes,
+            EventKind::Dropped { .. } => other_causes,
             // No fault delayed a message that arrived on time, so only its sending counts.
             EventKind::Delivered { .. } if !self.index.is_late(self.trace, record) => first_cause,
             _ => &record.because[..],
@@ -239,8 +239,8 @@ impl ContainmentSearch<'_> {
 
         let Some(node) = record.who else { return };
         match &record.what {
-            EventKind::Life(_) => *self.missed_updates.entry(node).or_default() |= faults,
-            EventKind::Withheld { from, detail, .. } => {
+            EventKind::StateChanged(_) => *self.missed_updates.entry(node).or_default() |= faults,
+            EventKind::Dropped { from, detail, .. } => {
                 *self.missed_updates.entry(node).or_default() |= faults;
                 if detail.kind.nature == MessageClass::Request && node.is_node() {
                     let request = DroppedRequest {
@@ -291,8 +291,9 @@ impl ContainmentSearch<'_> {
     fn enabling_fault(&self, mechanism: &str, before: EventId) -> Option<FaultId> {
         let mechanism_switch = mechanisms::find(mechanism)?.switch?;
         for (id, fault) in self.index.fault_records().range(..before) {
-            if let Some(FaultPrimitive::Turn { switch: Some(switch), on: Some(true), .. }) =
-                self.trace.record(*id).and_then(applied_primitive)
+            if let Some(FaultPrimitive::OverrideSwitch {
+                switch: Some(switch), on: Some(true), ..
+            }) = self.trace.record(*id).and_then(applied_primitive)
                 && switch == mechanism_switch
             {
                 return Some(*fault);

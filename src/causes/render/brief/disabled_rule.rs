@@ -36,7 +36,7 @@ impl BriefWriter<'_> {
             return Some(BrokenRule { setting, breach: None });
         };
 
-        let terms = &self.session.scenario().protocol.entry().words;
+        let terms = &self.session.scenario().protocol.entry().terminology;
         let text = decisions::sentence(node, decision.kind, terms, &self.values);
         let breach = Line { is_deciding: true, ..Line::new(Stage::Error, text, at, exhibit) };
         Some(BrokenRule { setting, breach: Some(breach) })

@@ -306,7 +306,7 @@ impl<'a> BriefWriter<'a> {
         let FaultSequence { start: at, text } =
             fault_sequence::sequence(session, &blamed_faults(chain), failure_end)?;
 
-        let activation = session.activation_of(first.fault).unwrap_or(first.via);
+        let activation = session.activation_of(first.fault).unwrap_or(first.first_effect);
         let exhibit = if self.is_outage() {
             Exhibit::FailureChart
         } else if session.record(activation).is_some_and(is_message) {
@@ -324,7 +324,7 @@ impl<'a> BriefWriter<'a> {
         if let Some(last_request) = self.harmed.last() {
             return last_request.period.end + Span::secs(1);
         }
-        let is_active = || self.session.panel().stands(finding.property, finding.subject);
+        let is_active = || self.session.oracles().is_active(finding.property, finding.subject);
         let is_still_stalled = finding.grade == Severity::Stall && is_active();
         if is_still_stalled { self.session.clock() } else { finding.at }
     }

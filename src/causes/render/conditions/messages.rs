@@ -159,7 +159,7 @@ fn network_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Optio
             format!("the {name} from {from} to {to} for {request} is {}", describe_drop(*reason))
         }
         ConditionKind::Falsified(lie) => match lie {
-            Some(LieKind::Contrary) => {
+            Some(LieKind::Opposite) => {
                 format!("{messages} say the opposite of what a correct node would")
             }
             Some(LieKind::Value) => format!("{messages} carry a forged value"),
@@ -174,7 +174,7 @@ fn network_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Optio
         ConditionKind::BitFlip(site) => {
             let is_in_message = context.fact.peer.is_some();
             if !is_in_message {
-                format!("a bit flips {} {}", site.words(), context.all_nodes)
+                format!("a bit flips {} {}", site.phrase(), context.all_nodes)
             } else if *site == CorruptionSite::Core {
                 format!("{messages} are corrupted by a faulty CPU, before the checksum is computed")
             } else {

@@ -132,7 +132,7 @@ impl Narrator {
         let entry = scenario.protocol.entry();
         Narrator {
             protocol: scenario.characteristics(is_custom),
-            terms: &entry.words,
+            terms: &entry.terminology,
             graph: scenario.service_graph(),
             cluster_size: scenario.nodes.into(),
             messages: if is_custom { &[] } else { entry.messages },
@@ -148,7 +148,7 @@ impl Narrator {
 
     /// Identifies the service of which a node is an instance, if the scenario has services.
     pub fn service(&self, node: Address) -> Option<usize> {
-        Some(usize::from(self.graph.as_ref()?.of(node)?.first))
+        Some(usize::from(self.graph.as_ref()?.service_of(node)?.first_instance))
     }
 
     /// Converts a step into a `Finding`, whose text has its count or end time.
@@ -315,14 +315,14 @@ impl Narrator {
 
     /// Returns the name of the service whose instances are exactly `nodes`, if there is one.
     fn whole_service(&self, nodes: &[Address]) -> Option<&str> {
-        let service = self.graph.as_ref()?.of(*nodes.first()?)?;
-        service.copies().eq(nodes.iter().copied()).then_some(&service.name)
+        let service = self.graph.as_ref()?.service_of(*nodes.first()?)?;
+        service.instances().eq(nodes.iter().copied()).then_some(&service.name)
     }
 
     /// Returns the name of the node's service, or the node's own name if it belongs to no service.
     fn service_name(&self, node: Option<Address>) -> String {
         if let Some(graph) = &self.graph
-            && let Some(service) = node.and_then(|node| graph.of(node))
+            && let Some(service) = node.and_then(|node| graph.service_of(node))
         {
             return service.name.clone();
         }

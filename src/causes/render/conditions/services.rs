@@ -170,7 +170,7 @@ fn instance_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Opti
     }
 
     let graph = narrator.graph.as_ref()?;
-    let service = graph.of(context.fact.node?)?;
+    let service = graph.service_of(context.fact.node?)?;
     if event == InstanceEvent::Standby {
         let name = &service.name;
         return Some(format!("few workers of {name} are busy, so the autoscaler scales it down"));
@@ -198,7 +198,7 @@ fn routing_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Optio
         ),
         ConditionKind::OutOfRotation(failure) => {
             let graph = narrator.graph.as_ref()?;
-            let service = graph.of(context.fact.node?)?;
+            let service = graph.service_of(context.fact.node?)?;
             let cause = service_explanations::why_probe_fails(graph, service, *failure);
             let runs = context.agree("runs, but is", "run, but are");
             let its = context.agree("its", "each");

@@ -212,9 +212,9 @@ fn edge_label(audit: &Audit, edge: Edge) -> String {
 
 /// Returns the names of a dependency's caller and callee.
 pub(super) fn caller_and_callee(audit: &Audit, edge: Edge) -> (&str, &str) {
-    let services = &audit.service_graph.parts;
+    let services = &audit.service_graph.services;
     let caller = &services[edge.caller];
-    let callee = &services[caller.needs[edge.dependency_index]];
+    let callee = &services[caller.dependencies[edge.dependency_index]];
     (&caller.name, &callee.name)
 }
 

@@ -26,7 +26,7 @@ use crate::experiments::audit::{
     Audit, AuditError, DURATION_MAX, Fault, FaultResult, Severity, Verdict,
 };
 use crate::lab::parse::name_lookup;
-use crate::lab::replay::MOVES_MAX;
+use crate::lab::replay::REPLAY_STEPS_MAX;
 use crate::sim::{Rate, Span};
 use crate::tui::screen_context::startup_options::Start;
 
@@ -245,7 +245,7 @@ fn to_cli_error(args: &Args, error: AuditError) -> CliError {
             "has no requests to measure; expected a traffic source with a `rate`".to_owned()
         }
         AuditError::RunTooLong(events) => {
-            too_heavy("one run", events, MOVES_MAX, "use a shorter --duration")
+            too_heavy("one run", events, REPLAY_STEPS_MAX, "use a shorter --duration")
         }
         AuditError::TooManyEvents { events, limit } => {
             too_heavy("the audit", events, limit, "select services with --service")
@@ -264,7 +264,7 @@ fn too_heavy(work: &str, events: u64, limit: u64, advice: &str) -> String {
 }
 
 fn service_name(audit: &Audit, fault: Fault) -> &str {
-    &audit.service_graph.parts[fault.service].name
+    &audit.service_graph.services[fault.service].name
 }
 
 /// Returns the ID by which `--open` selects a fault, such as `db:hang`.

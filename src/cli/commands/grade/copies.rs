@@ -72,7 +72,7 @@ impl<'a> Run<'a> {
             && pairs().all(|((_, own), (_, others))| own == others)
             && self.scenario == other.scenario;
         let shares_recording = own.digest == others.digest
-            || (own.reached, own.clock) == (others.reached, others.clock);
+            || (own.frontier_steps, own.clock) == (others.frontier_steps, others.clock);
 
         if starts_alike && self.actions == other.actions {
             Some(Likeness::Identical)

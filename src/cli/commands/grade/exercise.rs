@@ -14,7 +14,7 @@ use crate::lab::parse::translate_ron_errors::one_of;
 use crate::lab::replay::ReplayError;
 use crate::lab::{Homework, Replay};
 use crate::talks::exercises::Exercise;
-use crate::talks::homework_grading::{Marked, mark};
+use crate::talks::homework_grading::{GradedRun, mark};
 
 /// What is known about the exercise that the teacher has set.
 pub(super) enum Assignment {
@@ -35,7 +35,7 @@ pub(super) enum Assignment {
 }
 
 pub(super) enum Graded {
-    Marked(Marked),
+    Marked(GradedRun),
     /// A sentence that says why an option has to name the run's exercise.
     Undecided(String),
 }
@@ -115,9 +115,9 @@ impl Assignment {
 
         let marked = mark(replay, &exercise.homework)?;
         // A run that records no exercise may be from a time when the talk set another.
-        if marked.lacks.is_some() {
+        if marked.failure_reason.is_some() {
             for Exercise { name, homework } in former {
-                if mark(replay, homework)?.lacks.is_none() {
+                if mark(replay, homework)?.failure_reason.is_none() {
                     let name = name.unwrap_or_default();
                     let why = format!("The run solves only the talk's former exercise, `{name}`.");
                     return Ok(Graded::Undecided(why));

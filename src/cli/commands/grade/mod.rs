@@ -24,7 +24,7 @@ use crate::english;
 use crate::lab::Replay;
 use crate::lab::replay::ReplayError;
 use crate::oracles::display_names;
-use crate::talks::homework_grading::Marked;
+use crate::talks::homework_grading::GradedRun;
 
 /// The arguments of `grade`.
 #[derive(Debug, clap::Args)]
@@ -54,7 +54,7 @@ const CHANGED_RUN: &str = "A corrected bug has changed this run, unless it was e
 /// The outcome of grading a submission, as shown in the `solved` column.
 #[derive(Debug)]
 enum Outcome {
-    Marked(Marked),
+    Marked(GradedRun),
     /// Why it is unknown which exercise the run has to solve.
     Ungraded(String),
     Missing,
@@ -187,14 +187,14 @@ fn number_attempts(rows: &mut [Row<'_>]) {
 
 impl Row<'_> {
     fn is_solved(&self) -> bool {
-        matches!(&self.outcome, Outcome::Marked(marked) if marked.lacks.is_none())
+        matches!(&self.outcome, Outcome::Marked(marked) if marked.failure_reason.is_none())
     }
 
     /// Words the row. `exercise` is the name of the exercise, if its talk has had several.
     fn cells(&self, exercise: Option<&str>) -> output::Cells {
         let place = &self.submission.place;
         let (solved, result) = match &self.outcome {
-            Outcome::Marked(Marked { lacks: Some(lacks), .. }) => ("no", lacks.clone()),
+            Outcome::Marked(GradedRun { failure_reason: Some(lacks), .. }) => ("no", lacks.clone()),
             Outcome::Marked(marked) => ("yes", describe_solution(marked, exercise)),
             Outcome::Ungraded(why) => ("ungraded", why.clone()),
             Outcome::Missing => ("missing", "No replay token was submitted.".to_owned()),
@@ -216,18 +216,18 @@ impl Row<'_> {
         }));
 
         let fault_count = marked.map_or_default(|marked| marked.faults.to_string());
-        let actions = marked.map_or_default(|marked| marked.how.join("; "));
+        let actions = marked.map_or_default(|marked| marked.actions.join("; "));
         [&self.submission.student.name, solved, &fault_count, &actions, &sentences.join(" ")]
             .map(strip_control_chars)
     }
 }
 
-fn describe_solution(marked: &Marked, exercise: Option<&str>) -> String {
+fn describe_solution(marked: &GradedRun, exercise: Option<&str>) -> String {
     let name = exercise.map_or_default(|name| format!(" `{name}`"));
     let solves = format!("The run solves the exercise{name}.");
-    if marked.broke.is_empty() {
+    if marked.violated.is_empty() {
         return solves;
     }
-    let guarantees = marked.broke.iter().map(|id| display_names::for_property(id).guarantee);
+    let guarantees = marked.violated.iter().map(|id| display_names::for_property(id).guarantee);
     format!("{solves} It violates {}.", english::list(guarantees, "and"))
 }

@@ -26,7 +26,7 @@ use crate::tui::talk::notes_window_commands;
 const SEND_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum length of the audience vote counts that the presenter types, in characters.
 const COUNTS_MAX: usize = 60;
-const CTRL_C: Key = Key { code: Code::Char('c'), held: Modifiers::CONTROL };
+const CTRL_C: Key = Key { code: Code::Char('c'), modifiers: Modifiers::CONTROL };
 
 /// The keyboard state of the notes window.
 pub(super) struct Controls {

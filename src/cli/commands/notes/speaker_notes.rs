@@ -1,13 +1,13 @@
 //! The speaker notes for the current position of the running talk.
 //!
-//! A talk pauses on its title slide (`Phase::Opens`), and at the start and the end of each step
-//! (`Phase::Begins` and `Phase::Stands`). The steps are in `Talk::beats`.
+//! A talk pauses on its title slide (`Phase::Title`), and at the start and the end of each step
+//! (`Phase::StepStart` and `Phase::StepEnd`). The steps are in `Talk::steps`.
 //!
 //! The notes have these sections, from top to bottom:
 //!
 //! - the elapsed time, compared with the plan;
 //! - the author's notes on the step;
-//! - `ASK`: the step's question for the audience (`TalkStep::asks`), with its answers;
+//! - `ASK`: the step's question for the audience (`TalkStep::poll`), with its answers;
 //! - `THEN` before the step plays, or `SHOWN` after: its verdict (`shows`) and caption (`says`);
 //! - `NEXT`: what the next key press shows.
 
@@ -44,24 +44,24 @@ impl Notes {
     /// Returns where the talk is paused, or the start of its first step if the saved position is
     /// not in this talk.
     fn position(&self) -> TalkPosition {
-        self.state.stop(&self.talk).unwrap_or(TalkPosition::begins(0))
+        self.state.stop(&self.talk).unwrap_or(TalkPosition::step_start(0))
     }
 
     /// Returns whether the talk is paused before the current step plays, when votes can be taken.
     pub(super) fn is_at_step_start(&self) -> bool {
-        self.position().phase == Phase::Begins
+        self.position().phase == Phase::StepStart
     }
 
     fn is_at_title(&self) -> bool {
-        self.position().phase == Phase::Opens
+        self.position().phase == Phase::Title
     }
 
     fn current_step(&self) -> &TalkStep {
-        &self.talk.beats[self.step_index()]
+        &self.talk.steps[self.step_index()]
     }
 
     fn step_index(&self) -> usize {
-        self.position().beat
+        self.position().step_index
     }
 
     /// Returns the audience question at the talk's current position, if any.
@@ -69,7 +69,7 @@ impl Notes {
         if self.is_at_title() {
             return None;
         }
-        self.current_step().asks.as_ref()
+        self.current_step().poll.as_ref()
     }
 
     /// Returns the audience's votes on the current question, if any were entered.
@@ -90,7 +90,11 @@ impl Notes {
                 sections.push(self.question_rows(question, width));
             }
             let label = if self.is_at_step_start() { "THEN" } else { "SHOWN" };
-            sections.push(labelled_rows(label, &join_with_colon(&step.shows, &step.says), width));
+            sections.push(labelled_rows(
+                label,
+                &join_with_colon(&step.verdict, &step.caption),
+                width,
+            ));
         }
         sections.push(labelled_rows("NEXT", &self.describe_next(), width));
 
@@ -118,13 +122,13 @@ impl Notes {
         let talk = &self.talk;
         let index = self.step_index();
         let elapsed = Span::secs(talk_state::unix_seconds().saturating_sub(self.state.began));
-        let time = format!("{} of {}", minutes(elapsed), minutes(talk.takes()));
+        let time = format!("{} of {}", minutes(elapsed), minutes(talk.duration()));
         let talk_line =
-            format!("{}   {time}   step {} of {}", talk.title, index + 1, talk.beats.len());
+            format!("{}   {time}   step {} of {}", talk.title, index + 1, talk.steps.len());
 
         let step = self.current_step();
-        let planned_start = Span(talk.beats[..index].iter().map(|step| step.takes.0).sum());
-        let planned_end = planned_start + step.takes;
+        let planned_start = Span(talk.steps[..index].iter().map(|step| step.duration.0).sum());
+        let planned_end = planned_start + step.duration;
         let plan = format!("planned {} to {}", minutes(planned_start), minutes(planned_end));
         let delay = Span(elapsed.0.saturating_sub(planned_end.0));
         let lateness =
@@ -137,14 +141,14 @@ impl Notes {
         let Some(next) = self.talk.after(self.position()) else {
             return "end of the talk".to_owned();
         };
-        let step = &self.talk.beats[next.beat];
-        match (&step.asks, next.phase) {
+        let step = &self.talk.steps[next.step_index];
+        match (&step.poll, next.phase) {
             // The next pause either asks a step's question, or ends a step that has asked one.
-            (Some(question), Phase::Begins) => join_with_colon(&step.name, &question.question),
+            (Some(question), Phase::StepStart) => join_with_colon(&step.name, &question.question),
             (Some(_), _) => "the run continues and shows the answer".to_owned(),
             // A step without a question is described by its caption, and its verdict if it has one.
-            _ if step.shows.is_empty() => join_with_colon(&step.name, &step.says),
-            _ => join_with_colon(&format!("{} ({})", step.name, step.shows), &step.says),
+            _ if step.verdict.is_empty() => join_with_colon(&step.name, &step.caption),
+            _ => join_with_colon(&format!("{} ({})", step.name, step.verdict), &step.caption),
         }
     }
 }

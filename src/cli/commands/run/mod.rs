@@ -197,7 +197,7 @@ fn read_written_expectations(argument: &str) -> Spellings {
 fn unmet_expectations(session: &Session) -> Vec<&Expectation> {
     let expectations = session.scenario().expect.iter();
     expectations
-        .filter(|expectation| !expectation.judge(session.panel(), session.clock()).is_met())
+        .filter(|expectation| !expectation.judge(session.oracles(), session.clock()).is_met())
         .collect()
 }
 
@@ -207,7 +207,7 @@ fn unmet_objectives(session: &Session) -> Vec<ObjectiveResult> {
 
 /// Estimates the number of events that cause analysis simulates.
 pub(super) fn explanation_events(session: &Session) -> u64 {
-    session.position().moves * (session.faults().len() as u64 + RERUNS_MIN)
+    session.position().steps * (session.faults().len() as u64 + RERUNS_MIN)
 }
 
 /// Finds the default settings of a service graph that limited the harm in this run.

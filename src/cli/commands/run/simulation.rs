@@ -5,7 +5,7 @@ use crate::cli::output::progress_line::set_task;
 use crate::cli::resolve_run_argument::{RunSource, SEED};
 use crate::cli::run_within_event_limit::{require_file_within_limit, require_replay_within_limit};
 use crate::cli::{CliError, Result, print_error};
-use crate::lab::replay::MOVES_MAX;
+use crate::lab::replay::REPLAY_STEPS_MAX;
 use crate::lab::{Reopened, Replay, ReplayDivergence, ScenarioFile, Seek, Session, WhatIf};
 use crate::sim::Instant;
 
@@ -40,7 +40,7 @@ pub(crate) fn run_to_end(
         }
         RunSource::Replay(replay) => {
             let name = replay.name().unwrap_or("replay").to_owned();
-            let Reopened { session, parted: divergence } = reopen_with_notes(&replay)?;
+            let Reopened { session, divergence } = reopen_with_notes(&replay)?;
             let session = finish_replay(&name, &replay, session, until)?;
             Ok(FinishedRun { name, session, divergence, what_if: Vec::new() })
         }
@@ -74,7 +74,7 @@ fn finish_replay(
 ) -> Result<Session> {
     // A replay token saved at time zero, such as the one printed for a remedy, represents the whole
     // run, so play it to the scenario's end.
-    let was_saved_at_start = replay.reached == 0;
+    let was_saved_at_start = replay.frontier_steps == 0;
     let scenario_end = Instant(session.scenario().until.0);
     if let Some(until) = until.or(was_saved_at_start.then_some(scenario_end)) {
         require_replay_within_limit(name, &session, until)?;
@@ -85,6 +85,6 @@ fn finish_replay(
     session.seek(Seek::End);
     // The replay's end may fall between two events with the same timestamp. Process the rest of
     // them.
-    session.advance_to(session.clock().max(saved_time), MOVES_MAX);
+    session.advance_to(session.clock().max(saved_time), REPLAY_STEPS_MAX);
     Ok(session)
 }

@@ -86,7 +86,7 @@ impl CallCounter<'_> {
     pub(super) fn observe(&mut self, record: &Record) {
         match record.what {
             // `Pulled` means that a fault took effect. The baseline is measured until the first.
-            EventKind::Pulled { .. } => {
+            EventKind::PrimitiveApplied { .. } => {
                 self.first_fault.get_or_insert(record.at);
             }
             EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => {
@@ -124,7 +124,7 @@ impl CallCounter<'_> {
         let from = self.graph.index_of(record.who?)?;
         let to = self.graph.index_of(callee)?;
         // The request of a health check goes to its own service, which is not a dependency.
-        let is_health_check = from == to && !self.graph.parts[from].needs.contains(&to);
+        let is_health_check = from == to && !self.graph.services[from].dependencies.contains(&to);
         if is_health_check {
             return None;
         }
@@ -139,8 +139,8 @@ impl CallCounter<'_> {
         let mut dependencies = Vec::new();
         for ((from, to), counts) in self.dependencies {
             dependencies.push(Dependency {
-                from: self.graph.parts[from].name.clone(),
-                to: self.graph.parts[to].name.clone(),
+                from: self.graph.services[from].name.clone(),
+                to: self.graph.services[to].name.clone(),
                 baseline: per_second(counts.sent_before_fault, micros_before_fault),
                 peak: per_second(counts.sent_in_busiest_window(), window_micros),
                 ..counts

@@ -93,7 +93,7 @@ impl OperationsCollector<'_> {
 
     pub(super) fn observe(&mut self, record: &Record) {
         let Some(instance) = record.who else { return };
-        let Some(service) = self.graph.of(instance) else { return };
+        let Some(service) = self.graph.service_of(instance) else { return };
         let operations = &mut self.operations;
         match record.what {
             EventKind::Call(CallEvent::Expired) => {
@@ -121,7 +121,8 @@ impl OperationsCollector<'_> {
 
     /// Adds the service's current replica count to its history, if the count has changed.
     fn record_scaling(&mut self, service: &ResolvedService, now: Instant) {
-        let replicas = service.copies().filter(|instance| !self.standby.contains(instance)).count();
+        let replicas =
+            service.instances().filter(|instance| !self.standby.contains(instance)).count();
         let history = self.operations.autoscaling.entry(service.name.clone()).or_default();
 
         // Each instance reports its own change, so one scaling step can be several events. Merge

@@ -30,8 +30,8 @@ fn holds(
     let is_timer = matches!(trigger.what, EventKind::Fired { .. });
     let before = trace.role(who, trigger.id);
     let steps_down = || {
-        before.is_some_and(|it| it.0.is_alone())
-            && notes(&|it| matches!(it, E::Role { role, .. } if !role.is_alone()))
+        before.is_some_and(|it| it.0.is_leader_or_primary())
+            && notes(&|it| matches!(it, E::Role { role, .. } if !role.is_leader_or_primary()))
     };
     // The messages that arrived while the timer ran.
     let heard = |peer: Address, is_sought: &dyn Fn(&MessageSummary) -> bool| {
@@ -65,7 +65,7 @@ fn holds(
                     .all(|peer| trace.roles(peer, record.id).any(|it| it.0 == Role::Leader))
         }
         D::TimesOut(Awaited::Refutation, _) => {
-            notes(&|it| Some(it) == kind.peer().map(E::Buries).as_ref())
+            notes(&|it| Some(it) == kind.peer().map(E::DeclaredDead).as_ref())
         }
         D::PhiExceeded(peer) => notes(&|it| *it == E::Suspects(peer)),
         D::TimesOut(..) | D::TooFewReplies { .. } | D::SloppyAnswer { .. } => is_timer,

@@ -120,7 +120,7 @@ fn hits(trace: &Trace, fault: &Fault) -> Vec<(Address, EventId)> {
         let is_aimed_at = |node: &Address| match fault.spec.target() {
             Some(Target::Node(it)) => it == node,
             Some(Target::Nodes(all)) => all.contains(node),
-            _ => trace.role(*node, record.id).is_some_and(|it| it.0.leads()),
+            _ => trace.role(*node, record.id).is_some_and(|it| it.0.is_leading()),
         };
         let is_cut =
             matches!(fault.spec, FaultSpec::Partition { .. } | FaultSpec::Correlated { .. });
@@ -129,7 +129,7 @@ fn hits(trace: &Trace, fault: &Fault) -> Vec<(Address, EventId)> {
         let aimed: Vec<_> = sides.filter(|side| is_cut && side.iter().any(is_aimed_at)).collect();
         let nodes = match aimed[..] {
             [side] => side,
-            _ => primitive.held().unwrap_or_default(),
+            _ => primitive.targets().unwrap_or_default(),
         };
         hit.extend(nodes.iter().filter(|node| node.is_node()).map(|node| (*node, record.id)));
         if is_cut && other.is_some() {
@@ -145,9 +145,9 @@ fn names_right_nodes(trace: &Trace, cause: &str, blamed: &[&Fault]) -> bool {
     let all: Vec<_> = blamed.iter().map(|fault| hits(trace, fault)).collect();
     let is_whole = |hit: &Vec<(Address, EventId)>| hit.iter().all(|(node, _)| named.contains(node));
     let has_led = |node: &Address| {
-        all.iter()
-            .flatten()
-            .any(|(hit, at)| hit == node && trace.role(*node, *at).is_some_and(|it| it.0.leads()))
+        all.iter().flatten().any(|(hit, at)| {
+            hit == node && trace.role(*node, *at).is_some_and(|it| it.0.is_leading())
+        })
     };
     let leaders = cause.split(" the ").skip(1).filter_map(|rest| nodes_in(rest).first().copied());
     named

@@ -43,12 +43,12 @@ pub(super) fn run(seed: u64) -> (String, Session) {
     let draw = |purpose: u64, below: usize| (mix(mix(seed) ^ purpose) % below as u64) as usize;
     let faults = FaultMix {
         nodes: scenario.nodes,
-        led: scenario.protocol.has_leader(),
-        strikes: 1 + draw(1, 3) as u32,
+        has_leader: scenario.protocol.has_leader(),
+        fault_count: 1 + draw(1, 3) as u32,
         from: Span::secs(2),
         until: Span::secs(6),
         only: STORMY.get(draw(2, STORMY.len() + 5)).map(|class| (*class).to_owned()),
-        liars: (1..=1 + draw(3, 2) as u16).map(Address::Node).collect(),
+        byzantine_nodes: (1..=1 + draw(3, 2) as u16).map(Address::Node).collect(),
         amnesia: draw(4, 3) == 0,
     };
     let mut name = format!("schedule {seed} ({name} {index}):");

@@ -10,8 +10,6 @@
 use std::collections::BTreeSet;
 
 use super::RECOVERY_TIME;
-#[doc(hidden)]
-pub use crate::compat::types::experiments_studies_raft_random_faults_membership_changes::*;
 use crate::faults::{Cut, FaultSpec, Target};
 use crate::lab::scenario::{PlannedFault, Scenario};
 use crate::protocols::ProtocolSpec;
@@ -143,7 +141,7 @@ fn round_faults(start: Span, members: &[u16], spare: u16) -> [PlannedFault; 3] {
     let first_partition = isolate(&members[..minority], spare);
     let crashing_node = Address::Node(members[minority]);
     let crash_after_election = FaultSpec::After {
-        event: TriggerEvent::Leads,
+        event: TriggerEvent::BecomesLeader,
         times: 1,
         lasts: None,
         fault: Box::new(FaultSpec::CrashStop { node: Target::Node(crashing_node) }),

@@ -15,8 +15,6 @@ use std::ops::ControlFlow;
 
 use membership_changes::ChangeOptions;
 
-#[doc(hidden)]
-pub use crate::compat::modules::experiments_studies_raft_random_faults::*;
 use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
 use crate::experiments::harness::scenarios::random_faults;
 use crate::experiments::harness::table::{Cell, Row};
@@ -205,12 +203,12 @@ pub fn scenario(seed: u64, fault_count: u32, duration: Span, amnesia: bool) -> S
     let faults_end = FAULTS_START + duration;
     let fault_mix = FaultMix {
         nodes,
-        led: true,
-        strikes: fault_count,
+        has_leader: true,
+        fault_count,
         from: FAULTS_START,
         until: faults_end,
         only: None,
-        liars: Vec::new(),
+        byzantine_nodes: Vec::new(),
         amnesia,
     };
     let clients = RegisterSpec { keys: 3, clients: 3, rate_per_second: 60, ..Default::default() };

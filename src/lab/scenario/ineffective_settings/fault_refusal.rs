@@ -64,7 +64,7 @@ impl Scenario {
             return None;
         };
         self.is_one(*domain).then(|| {
-            let domain = domain.word();
+            let domain = domain.name();
             format!("All nodes are in one {domain}, so there is nothing to partition it from.")
         })
     }
@@ -121,7 +121,9 @@ fn protocol_refusal(
         {
             Some("All nodes know the chosen value and send each other nothing. Rewind first.")
         }
-        FaultSpec::OwnSetting { .. } if build_simulation::own_switches_in(snapshot).is_empty() => {
+        FaultSpec::DivergentSetting { .. }
+            if build_simulation::own_switches_in(snapshot).is_empty() =>
+        {
             Some("This protocol has no on/off setting that could differ between nodes.")
         }
         _ => missing_in_protocol(fault, facts),
@@ -134,7 +136,7 @@ fn missing_in_protocol(fault: &FaultSpec, facts: &Facts) -> Option<&'static str>
         FaultSpec::ClockStep { .. } if !facts.reads_clock => {
             Some("This protocol never reads the time of day, and a clock jump moves no timer.")
         }
-        FaultSpec::Lie { says: LieKind::Contrary, .. } if !facts.has_invertible_messages => {
+        FaultSpec::Lie { kind: LieKind::Opposite, .. } if !facts.has_invertible_messages => {
             Some("This protocol has no votes or acks to invert.")
         }
         _ => None,

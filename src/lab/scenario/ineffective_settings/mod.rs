@@ -122,7 +122,7 @@ fn ignored_targets(scenario: &Scenario) -> Vec<Problem> {
             let message = format!(
                 "the fault `{}` targets the leader's {}, because `of` cannot select {target}",
                 planned.id,
-                domain.word()
+                domain.name()
             );
             let path = [Field("faults"), Item(index), Field("fault")];
             problems.push(Problem::at(&path, message, "`Leader`, or nodes by name"));

@@ -9,7 +9,7 @@ use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
 use crate::lab::scenario::{Mechanism, Scenario, resolve_service_graph};
 use crate::protocols::mesh::{
-    Action, ActionSpec, NeedSpec, PartSpec, ResolvedService, ServiceGraph,
+    Action, ActionSpec, DependencySpec, ResolvedService, ServiceGraph, ServiceSpec,
 };
 use crate::sim::{Address, Span};
 
@@ -23,7 +23,7 @@ pub(super) fn warnings(scenario: &Scenario) -> Vec<Problem> {
             problems.push(advice.into_problem(&format!("the fault `{}`", planned.id), &path));
         }
     }
-    for (index, part) in graph.parts.iter().enumerate() {
+    for (index, part) in graph.services.iter().enumerate() {
         for problem in part_warnings(&graph, part) {
             problems.push(problem.under(&[Field("protocol"), Item(0), Entry(index)]));
         }
@@ -53,9 +53,9 @@ fn part_warnings(graph: &ServiceGraph, part: &ResolvedService) -> Vec<Problem> {
             }
         }
     }
-    for (index, &callee) in part.needs.iter().enumerate() {
-        for problem in dependency_warnings(part, part.need(index), &graph.parts[callee]) {
-            problems.push(problem.under(&[Field("needs"), Entry(index)]));
+    for (index, &callee) in part.dependencies.iter().enumerate() {
+        for problem in dependency_warnings(part, part.need(index), &graph.services[callee]) {
+            problems.push(problem.under(&[Field("depends_on"), Entry(index)]));
         }
     }
     if is_unused(graph, part) {
@@ -71,18 +71,18 @@ fn field_warning(field: &'static str, reason: &str, expected: &str) -> Problem {
 }
 
 /// Warns of the settings of a traffic source that apply only to services, such as `workers`.
-fn traffic_source_warnings(spec: &PartSpec) -> Vec<Problem> {
-    let default = PartSpec::default();
+fn traffic_source_warnings(spec: &ServiceSpec) -> Vec<Problem> {
+    let default = ServiceSpec::default();
     // Each entry is a field's name in a file, and whether the file has changed that field.
     let service_fields = [
-        ("replicas", spec.copies != default.copies),
+        ("replicas", spec.replicas != default.replicas),
         ("workers", spec.workers != default.workers),
         ("queue", spec.queue != default.queue),
-        ("service_time", spec.takes != Span::ZERO),
-        ("cache", spec.keeps.is_some()),
-        ("health_check", spec.check != default.check),
+        ("service_time", spec.service_time.mean() != Span::ZERO),
+        ("cache", spec.cache.is_some()),
+        ("health_check", spec.health_check != default.health_check),
         ("kinds", !spec.kinds.is_empty()),
-        ("slow_start", spec.ramp != default.ramp),
+        ("slow_start", spec.slow_start != default.slow_start),
         ("cold_after", spec.cold_after.is_some()),
         ("command", spec.command.is_some()),
         ("guards", !spec.guards.is_empty()),
@@ -99,7 +99,7 @@ fn traffic_source_warnings(spec: &PartSpec) -> Vec<Problem> {
 /// Warns of a repair action that cannot apply to its target.
 fn action_warning(graph: &ServiceGraph, action: &ActionSpec) -> Option<Problem> {
     let target = find_service(graph, &action.on)?;
-    match action.does {
+    match action.effect {
         Action::Promote if !has_replica(graph, &action.on) => {
             let reason = "only a former primary can be promoted";
             Some(field_warning("does", reason, "the `primary` of a `replica_of`"))
@@ -114,12 +114,12 @@ fn action_warning(graph: &ServiceGraph, action: &ActionSpec) -> Option<Problem> 
 
 fn dependency_warnings(
     caller: &ResolvedService,
-    dependency: &NeedSpec,
+    dependency: &DependencySpec,
     callee: &ResolvedService,
 ) -> Vec<Problem> {
-    let default = NeedSpec::default();
+    let default = DependencySpec::default();
     let mut problems = Vec::new();
-    if dependency.tries == 1 {
+    if dependency.attempts == 1 {
         let reason = "there is only one attempt";
         let expected = "`attempts: 2` or more";
         if dependency.retry_on.is_some() {
@@ -150,8 +150,9 @@ fn dependency_warnings(
 
 /// Returns whether a service gets no calls and does nothing by itself.
 fn is_unused(graph: &ServiceGraph, part: &ResolvedService) -> bool {
-    let PartSpec { calls, repairs, command, lease, replica_of, release, updates, .. } = &part.spec;
-    let acts_by_itself = calls.is_some()
+    let ServiceSpec { rate, repairs, command, lease, replica_of, release, updates, .. } =
+        &part.spec;
+    let acts_by_itself = rate.is_some()
         || repairs.is_some()
         || command.is_some()
         || lease.is_some()
@@ -163,7 +164,7 @@ fn is_unused(graph: &ServiceGraph, part: &ResolvedService) -> bool {
 
 /// Returns why a listed mechanism has no effect in a service graph, and what to write instead.
 pub(super) fn mechanism_warning(scenario: &Scenario, mechanism: Mechanism) -> Option<Advice> {
-    let has_message_queue = scenario.service_graph()?.parts.iter().any(is_queue);
+    let has_message_queue = scenario.service_graph()?.services.iter().any(is_queue);
     // The scenario's `service` field gives each instance a queue of work, on which deadlines,
     // bulkheads and load shedding do have an effect.
     let has_work_queues = scenario.service.is_some();
@@ -193,7 +194,7 @@ pub(super) fn mechanism_warning(scenario: &Scenario, mechanism: Mechanism) -> Op
 /// Returns why a fault has no effect on the services that it targets, and what to write instead.
 pub(super) fn fault_warning(graph: &ServiceGraph, fault: &FaultSpec) -> Option<Advice> {
     let targets: Vec<&ResolvedService> =
-        graph.parts.iter().filter(|part| is_target(part, fault)).collect();
+        graph.services.iter().filter(|part| is_target(part, fault)).collect();
     let callers = || targets.iter().flat_map(|target| &target.callers);
     // Service instances are nodes, whereas traffic sources are clients.
     let is_called_by_service = callers().any(|caller| caller.is_node());
@@ -210,9 +211,9 @@ pub(super) fn fault_warning(graph: &ServiceGraph, fault: &FaultSpec) -> Option<A
         {
             no_disk()
         }
-        FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. } | FaultSpec::GrayContent { .. } => {
-            no_data()
-        }
+        FaultSpec::FlipBit { .. }
+        | FaultSpec::FaultyCore { .. }
+        | FaultSpec::GrayContent { .. } => no_data(),
         FaultSpec::ClockStep { .. } if !has_deadlines(graph) => {
             Advice::new("only deadlines read the clock", "a `deadline`, or `ClockDrift`")
         }
@@ -224,7 +225,7 @@ pub(super) fn fault_warning(graph: &ServiceGraph, fault: &FaultSpec) -> Option<A
             Advice::new("it alters only responses to other services", "`Errors`")
         }
         // This fault resends old messages. A service without dependencies sends only responses.
-        FaultSpec::Replay { .. } if targets.iter().all(|target| target.needs.is_empty()) => {
+        FaultSpec::Replay { .. } if targets.iter().all(|target| target.dependencies.is_empty()) => {
             let reason = "callers ignore a response that they already have";
             Advice::new(reason, "a service that makes calls")
         }
@@ -264,11 +265,11 @@ fn is_target(part: &ResolvedService, fault: &FaultSpec) -> bool {
         Some(Target::Nodes(nodes)) => nodes,
         _ => return !part.is_outside(),
     };
-    part.copies().any(|instance| nodes.contains(&instance))
+    part.instances().any(|instance| nodes.contains(&instance))
 }
 
 fn find_service<'a>(graph: &'a ServiceGraph, name: &str) -> Option<&'a ResolvedService> {
-    graph.parts.iter().find(|part| part.name == name)
+    graph.services.iter().find(|part| part.name == name)
 }
 
 fn is_queue(part: &ResolvedService) -> bool {
@@ -282,15 +283,15 @@ fn has_guards_or_updates(part: &ResolvedService) -> bool {
 }
 
 fn has_replica(graph: &ServiceGraph, name: &str) -> bool {
-    let mut replicas = graph.parts.iter().filter_map(|part| part.spec.replica_of.as_ref());
+    let mut replicas = graph.services.iter().filter_map(|part| part.spec.replica_of.as_ref());
     replicas.any(|replica| replica.primary == name)
 }
 
 fn has_deadlines(graph: &ServiceGraph) -> bool {
-    let mut dependencies = graph.parts.iter().flat_map(|part| part.spec.needs.iter());
+    let mut dependencies = graph.services.iter().flat_map(|part| part.spec.depends_on.iter());
     dependencies.any(|(_, dependency)| dependency.deadline.is_some())
 }
 
 fn has_calls_between_services(graph: &ServiceGraph) -> bool {
-    graph.parts.iter().any(|part| !part.is_outside() && !part.needs.is_empty())
+    graph.services.iter().any(|part| !part.is_outside() && !part.dependencies.is_empty())
 }

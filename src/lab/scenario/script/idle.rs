@@ -35,7 +35,7 @@ pub(crate) fn find(scenario: &Scenario, seed: u64) -> Option<IdleScriptLine> {
         if !driver.step(Instant(scenario.until.0), &mut sink) {
             break;
         }
-        if driver.position().moves >= EVENTS_MAX {
+        if driver.position().steps >= EVENTS_MAX {
             return None;
         }
     }

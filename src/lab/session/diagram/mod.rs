@@ -113,7 +113,9 @@ impl Session {
     /// Returns whether a node has applied a transaction's outcome, but not yet synced it to disk.
     pub(crate) fn is_saving_outcome(&self, node: u16, transaction: CallId) -> bool {
         let is_saving = self.facts().is_saving_outcome;
-        self.with_moment(&self.scene(), None, None, |moment| is_saving(moment, node, transaction))
+        self.with_moment(&self.snapshot(), None, None, |moment| {
+            is_saving(moment, node, transaction)
+        })
     }
 
     /// Calls `read` with the view of the run from which a protocol makes its diagrams.
@@ -124,7 +126,7 @@ impl Session {
         followed: Option<&Followed>,
         read: impl FnOnce(&Moment<'_>) -> T,
     ) -> T {
-        let truth = self.panel().truth();
+        let truth = self.oracles().truth();
         let first_decision = truth.logs().get(1);
         // Show corruption and atomicity violations only while there is a fault, and never in a
         // lesson: its text describes the diagram as it was when the lesson was written.
@@ -151,7 +153,7 @@ impl Session {
 
     /// Returns the records that prove the earliest active violation of atomicity, if there is one.
     fn atomicity_evidence(&self) -> &[EventId] {
-        self.panel()
+        self.oracles()
             .active_findings()
             .filter(|finding| finding.property == AC1_PROPERTY.kind.property)
             .min_by_key(|finding| finding.event)
@@ -160,7 +162,7 @@ impl Session {
 
     fn has_bit_flips(&self) -> bool {
         self.faults().iter().any(|(fault, _)| {
-            matches!(fault.spec.inner(), FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. })
+            matches!(fault.spec.inner(), FaultSpec::FlipBit { .. } | FaultSpec::FaultyCore { .. })
         })
     }
 
@@ -179,7 +181,7 @@ impl Session {
         let first = last.saturating_sub(ENTRIES) + 1;
         let table = self.log_table(&scene.nodes, first, last)?;
 
-        let epoch = match self.scenario.protocol.entry().words.epoch {
+        let epoch = match self.scenario.protocol.entry().terminology.epoch {
             "" => "epoch",
             word => word,
         };

@@ -64,8 +64,8 @@ fn sweep(name: &str, check: impl Fn(&Seen) -> usize) {
                 }
             }
             read = session.next_record().0;
-            let scene = session.scene();
-            let running = scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
+            let scene = session.snapshot();
+            let running = scene.nodes.iter().filter(|node| node.process_state == ProcessState::Up);
             let running = running.map(|node| node.address).collect();
             let diagram = session.diagram(&scene, Some(subject)).expect("it has a diagram");
             let seen = Seen { diagram, notes, running };
@@ -77,7 +77,7 @@ fn sweep(name: &str, check: impl Fn(&Seen) -> usize) {
 }
 
 fn suspects(seen: &Seen, node: Address, subject: Address) -> bool {
-    let about = [E::Suspects(subject), E::Trusts(subject), E::Buries(subject)];
+    let about = [E::Suspects(subject), E::Trusts(subject), E::DeclaredDead(subject)];
     seen.notes(node).rfind(|note| about.contains(note)) == Some(&about[0])
 }
 
@@ -106,7 +106,7 @@ fn a_member_that_has_declared_another_dead_is_marked() {
     sweep("swim-steady", |seen| {
         let Body::Marks(marks, _) = &seen.diagram.body else { panic!("no marks") };
         let subject = Address::Node(seen.subject() as u16);
-        let about = [E::Suspects(subject), E::Trusts(subject), E::Buries(subject)];
+        let about = [E::Suspects(subject), E::Trusts(subject), E::DeclaredDead(subject)];
         let others = seen.running.iter().filter(|node| **node != subject);
         let doubters = others.filter(|node| {
             let glyph = marks[node.index()].expect("a belief").glyph;
@@ -125,7 +125,7 @@ fn the_gossip_caption_counts_the_nodes_that_stored_the_update() {
     sweep("gossip-steady", |seen| {
         let newest = |node: &Address| {
             let held = seen.notes(*node).filter_map(|note| match note {
-                E::Holds(it) => Some(it.version),
+                E::ValueStored(it) => Some(it.version),
                 _ => None,
             });
             held.max()
@@ -157,7 +157,7 @@ fn majority_quorums_have_their_size_and_overlap() {
         let key: u64 = table.columns[0].heading[1..2].parse().expect("a key");
         let held = seen.rows().filter_map(|(node, cells)| {
             let value = seen.notes(node).rev().find_map(|note| match note {
-                E::Holds(it) if it.key == key => Some(it.value),
+                E::ValueStored(it) if it.key == key => Some(it.value),
                 _ => None,
             });
             Some((value?, text(&cells[0]).split(' ').next()?))
@@ -299,7 +299,7 @@ fn a_paxos_value_is_chosen_with_its_quorum_and_learned_later() {
     let text_of = builtin::find("paxos-steady").expect("built in");
     let mut session = Session::new(read_scenario("paxos", text_of).expect("valid"), 1);
     while session.step() {
-        let diagram = session.diagram(&session.scene(), None).expect("a diagram");
+        let diagram = session.diagram(&session.snapshot(), None).expect("a diagram");
         let Body::Table(Table { rows, .. }) = &diagram.body else { panic!("not a table") };
         let accepted = || rows.iter().map(|row| text(&row.1[1])).filter(|it| *it != "–");
         let has_quorum =
@@ -324,7 +324,7 @@ fn with_fault(protocol: &str, fault: &str) -> Session {
 
 fn caption_at(session: &mut Session, millis: u64) -> String {
     session.advance_to(Instant::ZERO + Span::millis(millis), u64::MAX);
-    session.diagram(&session.scene(), None).expect("a diagram").caption
+    session.diagram(&session.snapshot(), None).expect("a diagram").caption
 }
 
 #[test]

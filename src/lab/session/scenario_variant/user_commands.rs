@@ -62,7 +62,7 @@ fn plan_user_fault(
 
     // Name the fault's target (such as `db`) instead of using its address, because addresses shift
     // when the number of instances changes.
-    let spec = fault.spec.aimed(|target| match target {
+    let spec = fault.spec.with_resolved_targets(|target| match target {
         Target::Node(node) => Some(Target::Named(vec![names.name(*node)?.to_owned()])),
         _ => None,
     });

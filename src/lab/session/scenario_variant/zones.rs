@@ -38,7 +38,7 @@ pub(crate) fn largest_domain(scenario: &Scenario, domain: Domain) -> usize {
 pub(crate) fn tolerates_any_domain(scenario: &Scenario) -> bool {
     scenario.faults.iter().all(|planned| match planned.fault.inner() {
         FaultSpec::Correlated { domain, .. } => {
-            largest_domain(scenario, *domain) <= usize::from(scenario.bound().down)
+            largest_domain(scenario, *domain) <= usize::from(scenario.bound().crashed)
         }
         _ => true,
     })

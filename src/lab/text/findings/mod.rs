@@ -184,7 +184,7 @@ fn lesson_wording(session: &Session, evidence: &Evidence<'_>) -> Option<String> 
 
 /// Returns the index of the log entry whose commit or acknowledgement is the trace record `event`.
 pub(crate) fn log_index_of(session: &Session, event: EventId) -> Option<u64> {
-    let log_tracker = session.panel().truth().logs();
+    let log_tracker = session.oracles().truth().logs();
     (1..=log_tracker.len()).find(|&index| {
         let entry = log_tracker.get(index);
         entry.is_some_and(|entry| entry.event == event || entry.acknowledged == Some(event))
@@ -234,7 +234,7 @@ impl Context<'_> {
             .replace("{does}", if has_ended { "did" } else { "does" })
             .replace("{do}", if has_ended { "did" } else { "do" })
             .replace("{leader}", leader_title(session))
-            .replace("{epoch}", session.scenario().protocol.entry().words.epoch)
+            .replace("{epoch}", session.scenario().protocol.entry().terminology.epoch)
             .replace("{for a while}", if has_ended { " for a while" } else { "" });
         fill_evidence(&text, &self.evidence, found_at)
     }

@@ -193,7 +193,7 @@ fn step_down_rule(session: &Session) -> &'static str {
     let is_custom_protocol = false;
     if session.scenario().characteristics(is_custom_protocol).lock_service.is_some() {
         "it steps down when it notices that its lease has ended, or sees a higher {epoch}"
-    } else if session.scene().switches.contains(&("check_quorum", true)) {
+    } else if session.snapshot().switches.contains(&("check_quorum", true)) {
         "it steps down when it sees a higher {epoch}, or when CheckQuorum finds no majority"
     } else {
         "it steps down only when it sees a higher {epoch}"
@@ -203,7 +203,7 @@ fn step_down_rule(session: &Session) -> &'static str {
 /// Says that an overloaded node has run out of connections (`Taken`), rather than of queue space.
 pub(super) fn exhausted_pool(evidence: &Evidence<'_>) -> Option<String> {
     match (evidence.finding.subject, evidence.protocol_event()?) {
-        (Subject::Node(node), ProtocolEvent::Taken { .. }) => {
+        (Subject::Node(node), ProtocolEvent::PoolExhausted { .. }) => {
             Some(format!("the connection pool of {node} is exhausted"))
         }
         _ => None,

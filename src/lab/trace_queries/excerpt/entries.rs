@@ -56,7 +56,7 @@ impl Excerpt<'_> {
         let label = match &record.what {
             EventKind::Forgot { .. } => "loses writes".to_owned(),
             EventKind::Corrupted { .. } => "bit flips".to_owned(),
-            EventKind::Client(ClientReport::GaveUp { .. }) => "gives up".to_owned(),
+            EventKind::Client(ClientReport::Abandoned { .. }) => "gives up".to_owned(),
             EventKind::Call(CallEvent::Failed { .. }) => "call fails".to_owned(),
             EventKind::Call(CallEvent::Decision(decision)) => {
                 decisions::label(decision.kind).to_owned()
@@ -76,7 +76,7 @@ impl Excerpt<'_> {
     }
 
     fn event_label(&self, event: &ProtocolEvent, values: &ValueNames) -> Option<String> {
-        let terms = &self.session.scenario().protocol.entry().words;
+        let terms = &self.session.scenario().protocol.entry().terminology;
         let has_rotating_leader = self.session.facts().leadership == Leadership::Rotating;
         Some(match event {
             ProtocolEvent::Role { role, .. } => format!("becomes {}", terms.role(*role)),
@@ -84,14 +84,14 @@ impl Excerpt<'_> {
             ProtocolEvent::Decided { .. } if has_rotating_leader => "decides".to_owned(),
             ProtocolEvent::Decided { entry, .. } => with_value("decides", entry.value, values),
             ProtocolEvent::Prepared { entry, .. } => with_value("prepares", entry.value, values),
-            ProtocolEvent::Holds(_) | ProtocolEvent::Stored { .. } => "stores".to_owned(),
+            ProtocolEvent::ValueStored(_) | ProtocolEvent::Stored { .. } => "stores".to_owned(),
             ProtocolEvent::Found(_) => "takes over".to_owned(),
             ProtocolEvent::Voted { candidate, .. } => {
                 let [votes_for, _] = terms.votes;
                 format!("{votes_for} {candidate}")
             }
             ProtocolEvent::Suspects(node) => format!("suspects {node}"),
-            ProtocolEvent::Buries(node) => format!("declares {node} dead"),
+            ProtocolEvent::DeclaredDead(node) => format!("declares {node} dead"),
             ProtocolEvent::TransactionVoted { yes: true, .. } => "votes YES".to_owned(),
             ProtocolEvent::TransactionVoted { yes: false, .. } => "votes NO".to_owned(),
             ProtocolEvent::TransactionEnded { commit: true, .. } => "commits".to_owned(),
@@ -113,7 +113,7 @@ impl Excerpt<'_> {
     }
 
     fn timestamp_remark(&self, arrival: &Record) -> Option<String> {
-        let (EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. }) =
+        let (EventKind::Delivered { detail, .. } | EventKind::Dropped { detail, .. }) =
             &arrival.what
         else {
             return None;
@@ -138,7 +138,9 @@ impl Excerpt<'_> {
         let sender = Some(message.source);
         let stop = navigation::forward_from(self.session, message.route()?.sent)
             .take_while(|record| record.id < message.record)
-            .find(|record| record.who == sender && matches!(record.what, EventKind::Life(_)))?;
+            .find(|record| {
+                record.who == sender && matches!(record.what, EventKind::StateChanged(_))
+            })?;
         Some(stop.id)
     }
 

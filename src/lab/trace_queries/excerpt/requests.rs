@@ -169,7 +169,7 @@ impl<'a> Excerpt<'a> {
     /// Returns whether a record is the arrival of a message that was lost or delayed at one of
     /// `nodes`.
     fn is_lost_or_delayed(&self, record: &Record, nodes: &[Address], only_delays: bool) -> bool {
-        let EventKind::Withheld { why, .. } = record.what else {
+        let EventKind::Dropped { why, .. } = record.what else {
             return self.delay(record).is_some() && self.involves(record.id, nodes);
         };
         if only_delays {
@@ -241,5 +241,5 @@ const fn is_request_end(record: &Record) -> bool {
 }
 
 const fn is_giving_up(record: &Record) -> bool {
-    matches!(record.what, EventKind::Client(ClientReport::GaveUp { .. }))
+    matches!(record.what, EventKind::Client(ClientReport::Abandoned { .. }))
 }

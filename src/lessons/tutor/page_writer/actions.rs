@@ -54,7 +54,7 @@ impl Tutor {
     fn open_step_actions(&self) -> Vec<Offer> {
         let step = self.current_step();
         // A comparison asks its question only once its runs have stopped.
-        if let Some(question) = step.asked()
+        if let Some(question) = step.question()
             && !self.is_comparison_running()
         {
             return self.question_actions(question.options.len(), step.probes().len());
@@ -143,7 +143,7 @@ impl Tutor {
 }
 
 fn offer(input: Input, key: &str, label: &'static str) -> Offer {
-    Offer { input, key: key.to_owned(), does: label }
+    Offer { input, key: key.to_owned(), label }
 }
 
 /// Offers the digit keys from 1 to `highest`.

@@ -89,7 +89,7 @@ impl PageWriter<'_> {
             return Vec::new();
         }
         let mut blocks = Vec::new();
-        for question in missed_steps(tutor).filter_map(LessonStep::asked) {
+        for question in missed_steps(tutor).filter_map(LessonStep::question) {
             let text = self.fill_placeholders(question.question, None);
             blocks.push(Block::Text(format!("✗ {text}")));
         }

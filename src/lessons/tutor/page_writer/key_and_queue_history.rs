@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::PageWriter;
 use crate::english;
 use crate::lab::Session;
-use crate::lessons::conditions::predicate::Who;
+use crate::lessons::conditions::predicate::NodeRef;
 use crate::lessons::format::diagrams_and_metrics::LiveData;
 use crate::lessons::page_content::Block;
 use crate::sim::{
@@ -58,9 +58,9 @@ impl PageWriter<'_> {
         }
     }
 
-    fn write_queue_length(&mut self, who: &Who) {
+    fn write_queue_length(&mut self, who: &NodeRef) {
         let context = self.tutor.predicate_context(self.session);
-        let nodes = self.session.scene().nodes;
+        let nodes = self.session.snapshot().nodes;
         let Some(node) = nodes.iter().find(|node| context.matches_node(who, Some(node.address)))
         else {
             return;

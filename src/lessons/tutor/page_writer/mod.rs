@@ -15,7 +15,7 @@ use super::{StepState, Tutor};
 use crate::lab::{Names, Session};
 use crate::lessons::conditions::Match;
 use crate::lessons::format::side_runs::Compare;
-use crate::lessons::format::text_placeholders::{Field, Filling, Piece, field, pieces};
+use crate::lessons::format::text_placeholders::{Field, Piece, PlaceholderValues, field, pieces};
 use crate::lessons::format::{Explain, LessonStep, Named, Task, Watch};
 use crate::lessons::page_content::{Block, FREE_PLAY, Lane, Page};
 
@@ -65,8 +65,8 @@ impl Tutor {
         }
         let page = Page {
             title: self.lesson.title.clone(),
-            beat: self.step_index + 1,
-            of: self.lesson.steps().len(),
+            step_number: self.step_index + 1,
+            step_count: self.lesson.steps().len(),
             kind: self.page_kind(),
             blocks: writer.blocks,
             offers: self.available_actions(),
@@ -84,7 +84,7 @@ impl Tutor {
             // step.
             "predict"
         } else {
-            self.current_step().word()
+            self.current_step().label()
         }
     }
 
@@ -103,7 +103,7 @@ impl Tutor {
         if !self.withholds_feedback() {
             return;
         }
-        let Some(question) = self.current_step().asked() else { return };
+        let Some(question) = self.current_step().question() else { return };
         let mut session = session.clone();
         if let Some(end) = self.outcome_time() {
             session.advance_to(end, u64::MAX);
@@ -126,15 +126,15 @@ impl PageWriter<'_> {
     /// the event for placeholders such as `{seen.time}`.
     pub fn fill_placeholders(&mut self, text: &str, seen: Option<&Match>) -> String {
         let lesson = &self.tutor.lesson;
-        let filling = Filling {
-            marks: &self.tutor.named_events,
+        let filling = PlaceholderValues {
+            named_events: &self.tutor.named_events,
             seen,
             scenario: lesson.scenario(),
             seed: lesson.seed,
         };
         let (text, missing) = filling.fill(text);
         self.missing_placeholders.extend(missing);
-        self.names.tell(&text)
+        self.names.substitute_names(&text)
     }
 
     pub fn paragraph(&mut self, text: &str) {
@@ -143,7 +143,7 @@ impl PageWriter<'_> {
     }
 
     fn write_event(&mut self, event: &Match) {
-        let text = self.names.tell(&event.text);
+        let text = self.names.substitute_names(&event.text);
         self.blocks.push(Block::Event { record: event.record, at: event.at, text });
     }
 

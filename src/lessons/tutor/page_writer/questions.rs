@@ -121,7 +121,7 @@ impl PageWriter<'_> {
             refuting_event = self.write_option_feedback(wrong, &text, Reply::Wrong);
         }
 
-        let kind = if chosen == Some(right) { Reply::Right } else { Reply::Told };
+        let kind = if chosen == Some(right) { Reply::Right } else { Reply::Revealed };
         // The right option's `reply` is meant for a learner who chose it. Other learners get only
         // the `why`, or the `reply` if there is no `why`.
         let reply = if kind == Reply::Right || right.why().is_empty() { right.reply() } else { "" };
@@ -174,7 +174,7 @@ impl PageWriter<'_> {
 
     /// Writes the options "fault", "error" and "failure".
     pub fn write_tag_options(&mut self) {
-        let options = Tag::ALL.iter().map(|tag| tag.word().to_owned()).collect();
+        let options = Tag::ALL.iter().map(|tag| tag.name().to_owned()).collect();
         self.blocks.push(Block::Options(options));
     }
 
@@ -183,10 +183,10 @@ impl PageWriter<'_> {
         let chosen = answer.and_then(|answer| Tag::ALL.get(answer.choice?));
         let (kind, lead_in) = match chosen {
             Some(tag) if *tag == label.answer => (Reply::Right, String::new()),
-            Some(tag) => (Reply::Wrong, format!("You chose {} ", quote(tag.word()))),
-            None => (Reply::Told, String::new()),
+            Some(tag) => (Reply::Wrong, format!("You chose {} ", quote(tag.name()))),
+            None => (Reply::Revealed, String::new()),
         };
-        let right = format!("{} **{}**", article(label.answer), label.answer.word());
+        let right = format!("{} **{}**", article(label.answer), label.answer.name());
         let reason = self.fill_placeholders(&label.reason, None);
         let text = format!("{lead_in}For {}, it is {right}. {reason}", label.boundary);
         self.blocks.push(Block::Reply { to: kind, misconception: None, text });

@@ -40,7 +40,7 @@ impl PageWriter<'_> {
             });
         }
         // Without clients there are no requests to count.
-        if session.scene().clients == 0 {
+        if session.snapshot().clients == 0 {
             return Some("No guarantee has broken.".to_owned());
         }
 

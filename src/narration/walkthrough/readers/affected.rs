@@ -88,10 +88,10 @@ fn harm(trace: &Trace<'_>, message: Message<'_>, first_claims: &mut FirstClaims)
     let is_inbound = trace.is_target(message.to);
     let is_outbound = trace.is_target(message.from);
     match (&message.record.what, trace.fault.effect) {
-        (EventKind::Withheld { why: DropReason::Fault(id), .. }, _) if *id == fault_id => {
+        (EventKind::Dropped { why: DropReason::Fault(id), .. }, _) if *id == fault_id => {
             Some(if trace.fault.is_partition() { Harm::Partitioned } else { Harm::Dropped })
         }
-        (EventKind::Withheld { why: DropReason::Down, .. }, E::NodesDown) if is_inbound => {
+        (EventKind::Dropped { why: DropReason::Down, .. }, E::NodesDown) if is_inbound => {
             Some(Harm::ReceiverDown)
         }
         (EventKind::Sent { .. }, E::Paused)

@@ -263,7 +263,7 @@ fn common_cause(trace: &Trace<'_>, next: &KeyEvent) -> Option<KeyEvent> {
     }
 
     let (kind, name) = failure_domain(trace.session, fault)?;
-    let domain = format!("{} {name}", kind.word());
+    let domain = format!("{} {name}", kind.name());
     let nodes = distinct(trace.fault.targets.iter().copied());
     trace.event(crashes.next()?, Fact::LosePower { domain, nodes })
 }
@@ -289,7 +289,7 @@ fn partition(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
 fn has_never_stepped_down(trace: &Trace<'_>, leader: Address) -> bool {
     let has_changed_role = trace.since_fault().protocol_events().any(|(record, event)| {
         record.who == Some(leader)
-            && matches!(event, ProtocolEvent::Role { role, .. } if !role.is_alone())
+            && matches!(event, ProtocolEvent::Role { role, .. } if !role.is_leader_or_primary())
     });
     trace.cluster.leadership == Leadership::Stable
         && !has_changed_role

@@ -151,7 +151,9 @@ fn heartbeat(trace: &Trace<'_>, node: Address, start: &Record) -> Option<KeyEven
 /// Returns the monitor's alarm about a node or, if there is none, the node's next reply to a ping.
 pub(super) fn health_check(trace: &Trace<'_>, member: Address, start: &Record) -> Option<KeyEvent> {
     let alarm = trace.since_fault().iter().find(|record| match record.what {
-        EventKind::Client(ClientReport::Judged { node, healthy, .. }) => node == member && !healthy,
+        EventKind::Client(ClientReport::HealthChanged { node, healthy, .. }) => {
+            node == member && !healthy
+        }
         _ => false,
     });
     if let Some(alarm) = alarm {

@@ -42,7 +42,7 @@ pub(super) fn refutation(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
 pub(super) fn eviction(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let member = *trace.fault.targets.first()?;
     let records = trace.since_fault();
-    let eviction = records.with_event(ProtocolEvent::Buries(member)).next()?;
+    let eviction = records.with_event(ProtocolEvent::DeclaredDead(member)).next()?;
     let has_resumed = resumption(trace, member).is_some_and(|record| record.id <= eviction.id);
     if has_resumed || trace.cluster.crashed.contains(&member) {
         return None;
@@ -174,7 +174,7 @@ fn update_suspecting(
 ) -> bool {
     let Some(peer) = record.who else { return false };
     match *event {
-        ProtocolEvent::Suspects(node) | ProtocolEvent::Buries(node) if node == member => {
+        ProtocolEvent::Suspects(node) | ProtocolEvent::DeclaredDead(node) if node == member => {
             suspecting.insert(peer)
         }
         ProtocolEvent::Trusts(node) if node == member => suspecting.remove(&peer),

@@ -105,7 +105,9 @@ impl Failover {
 /// Finds the first node that becomes leader or primary after `start`.
 pub(super) fn next_promotion<'a>(trace: &'a Trace<'_>, start: &Record) -> Option<Promotion<'a>> {
     trace.all().after(start).protocol_events().find_map(|(record, event)| match *event {
-        ProtocolEvent::Role { role, epoch } if role.is_alone() => Some(Promotion { record, epoch }),
+        ProtocolEvent::Role { role, epoch } if role.is_leader_or_primary() => {
+            Some(Promotion { record, epoch })
+        }
         _ => None,
     })
 }

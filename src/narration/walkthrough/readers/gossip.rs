@@ -97,11 +97,13 @@ pub(super) fn forgery(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
 
 /// Follows the forged update that a node stores in the record `first_store`.
 fn forgery_from(trace: &Trace<'_>, first_store: &Record) -> Option<Vec<KeyEvent>> {
-    let EventKind::Noted(ProtocolEvent::Holds(forged)) = first_store.what else { return None };
+    let EventKind::Noted(ProtocolEvent::ValueStored(forged)) = first_store.what else {
+        return None;
+    };
     let origin = trace.trigger(first_store).filter(|message| !trace.is_correct(message.from))?;
     let relay = trace
         .since_fault()
-        .with_event(ProtocolEvent::Holds(forged))
+        .with_event(ProtocolEvent::ValueStored(forged))
         .filter_map(|store| trace.trigger(store))
         .find(|message| trace.is_correct(message.from))?;
 
@@ -134,7 +136,7 @@ pub(super) fn corruption(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     trace
         .violations()
         .filter_map(|violation| trace.session.record(violation.event))
-        .filter(|record| matches!(record.what, EventKind::Noted(ProtocolEvent::Holds(_))))
+        .filter(|record| matches!(record.what, EventKind::Noted(ProtocolEvent::ValueStored(_))))
         .take(CANDIDATES_MAX)
         .find_map(|first_store| corruption_from(trace, first_store))
 }

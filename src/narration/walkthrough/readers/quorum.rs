@@ -104,7 +104,7 @@ pub(super) fn largest_side(trace: &Trace<'_>, at: Instant) -> Option<Vec<Address
         return None;
     }
     let mut cut_links = BTreeSet::new();
-    for link in trace.session.scene().links.iter().filter(|link| link.cut) {
+    for link in trace.session.snapshot().links.iter().filter(|link| link.cut) {
         cut_links.extend([(link.from, link.to), (link.to, link.from)]);
     }
 

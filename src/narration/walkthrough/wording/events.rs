@@ -33,7 +33,7 @@ fn statement(session: &Session, event: &KeyEvent) -> String {
     use Fact as F;
     let node = event.node;
     // The protocol's own vocabulary, such as "term" or "ballot" for an epoch.
-    let terms = &session.scenario().protocol.entry().words;
+    let terms = &session.scenario().protocol.entry().terminology;
     let value_text = |value: &u64| session.names().value(*value);
     let name = |value: &Name| name_with_noun(session, *value);
 

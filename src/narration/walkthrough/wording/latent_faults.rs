@@ -11,12 +11,12 @@ use crate::sim::CorruptionSite;
 pub(super) fn why_latent(run: &Assessment<'_>, fault: &AssessedFault) -> Option<String> {
     let lacks_target = fault.targets.is_empty() && fault.effect != FaultEffect::ExtraLoad;
     if fault.is_armed || lacks_target {
-        return Some(fault_descriptions::broke(run.session, &fault.fault));
+        return Some(fault_descriptions::describe_effect(run.session, &fault.fault));
     }
 
     let target = fault_descriptions::names(&fault.targets, 1);
     // The Byzantine general has had an order to alter, but signatures have prevented that.
-    let is_signed = run.session.scene().switches.contains(&("signatures", true));
+    let is_signed = run.session.snapshot().switches.contains(&("signatures", true));
     if is_signed
         && fault.effect == FaultEffect::FalseMessages
         && run.session.has_touched(fault.fault.id)

@@ -72,7 +72,7 @@ impl FaultyNodes {
     /// Tracks faults as they take effect, and the `fsync` setting.
     fn track_faults(&mut self, record: &Record) {
         match &record.what {
-            EventKind::Pulled { lever: primitive, .. } => {
+            EventKind::PrimitiveApplied { primitive, .. } => {
                 let byzantine_nodes = newly_byzantine(record);
                 self.faulty.extend(byzantine_nodes);
                 self.byzantine_or_lost_writes.extend(byzantine_nodes);

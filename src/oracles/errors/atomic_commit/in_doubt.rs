@@ -155,7 +155,7 @@ impl Oracle for InDoubtOracle {
 
     /// Returns a finding for a wait that has become overdue since the last trace record. Only the
     /// two liveness properties report this.
-    fn unended(&self, now: Instant) -> Option<Finding> {
+    fn overdue_finding(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
         if self.kind.grade != Severity::Stall {
             return None;
         }
@@ -201,7 +201,7 @@ impl InDoubtOracle {
                     self.next_check_at = now;
                 }
             }
-            EventKind::Life(process_state) => {
+            EventKind::StateChanged(process_state) => {
                 self.track_process_state(node, process_state, now);
                 self.next_check_at = now;
             }

@@ -12,8 +12,6 @@ pub mod in_doubt;
 pub mod outcomes;
 pub mod votes;
 
-#[doc(hidden)]
-pub use crate::compat::modules::oracles_errors_transactions::*;
 use crate::oracles::Subject;
 use crate::sim::CallId;
 use crate::sim::event_and_timer_text::format_transaction;

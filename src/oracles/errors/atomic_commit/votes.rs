@@ -87,7 +87,7 @@ struct TransactionState {
     /// Number of participants, if the coordinator reported it.
     participants: Option<u16>,
     /// The nodes that voted YES, sorted.
-    yes_voters: SmallVec<[Address; 4]>,
+    yes_voters: SmallVec<Address, 4>,
     first_no_vote: Option<NoVote>,
 }
 
@@ -124,7 +124,7 @@ impl Oracle for Votes {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         match (&record.what, record.who) {
             // A fault takes effect. `Early` makes its nodes reply before fsync.
-            (EventKind::Pulled { lever: primitive, .. }, _) => {
+            (EventKind::PrimitiveApplied { primitive, .. }, _) => {
                 self.unobserved_voters.extend(newly_byzantine(record));
                 if let FaultPrimitive::Early { node } = &**primitive {
                     self.unobserved_voters.extend(node.members());

@@ -29,7 +29,7 @@ impl Blocking {
     pub fn observe(&mut self, record: &Record, truth: &GroundTruth, running_count: u32) {
         self.was_gossip_off |= truth.facts.starts_without_gossip;
         match &record.what {
-            EventKind::Pulled { fault, lever: primitive } => self.on_applied(*fault, primitive),
+            EventKind::PrimitiveApplied { fault, primitive } => self.on_applied(*fault, primitive),
             EventKind::Healed(fault) => self.on_healed(*fault, running_count, record.at),
             EventKind::Switched { switch: "rumours" | "anti_entropy", on: false } => {
                 self.was_gossip_off = true;

@@ -61,7 +61,9 @@ impl Baselines {
                 conditions.faults.insert(*fault, 0);
             }
             // The fault has applied one more of its steps.
-            EventKind::Pulled { fault, .. } => *conditions.faults.entry(*fault).or_default() += 1,
+            EventKind::PrimitiveApplied { fault, .. } => {
+                *conditions.faults.entry(*fault).or_default() += 1
+            }
             EventKind::Healed(fault) => {
                 conditions.faults.remove(fault);
             }

@@ -41,11 +41,11 @@ impl Instances {
             ProtocolEvent::Overloaded { .. } if !self.full_queues.contains(&node) => {
                 self.full_queues.push(node);
             }
-            ProtocolEvent::Relieved => self.clear_full_queue(node),
+            ProtocolEvent::OverloadCleared => self.clear_full_queue(node),
             ProtocolEvent::Impaired { by: cause } => {
                 self.impairments.insert((node, cause));
             }
-            ProtocolEvent::Mended { by: cause } => {
+            ProtocolEvent::Recovered { by: cause } => {
                 self.impairments.remove(&(node, cause));
             }
             _ => {}

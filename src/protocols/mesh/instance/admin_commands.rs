@@ -29,8 +29,8 @@ impl Step<'_> {
 
     /// Lists the instances that a command stops. A count of zero means all of them.
     fn command_targets(&self, command: &CommandSpec) -> Vec<Address> {
-        let instances = self.graph.instances(&command.stops);
-        match command.copies {
+        let instances = self.graph.instances(&command.target);
+        match command.replicas {
             0 => instances.collect(),
             count => instances.take(count.into()).collect(),
         }
@@ -38,16 +38,16 @@ impl Step<'_> {
 
     /// Returns the message that asks a dependency to approve this service's admin command.
     pub fn approval_request(&self, call: u32, command: &CommandSpec) -> Message {
-        let services = &self.graph.parts;
-        let target = services.iter().position(|service| service.name == command.stops);
+        let services = &self.graph.services;
+        let target = services.iter().position(|service| service.name == command.target);
         let instances = self.command_targets(command).len() as u16;
         // Ask for approval to stop this many instances of the target service.
-        Message::May { call, part: target.unwrap_or_default() as u16, copies: instances }
+        Message::May { call, part: target.unwrap_or_default() as u16, instances }
     }
 
     /// Handles a request for approval to stop this many instances of the service at index `target`.
     pub fn on_approval_request(&mut self, from: Address, call: u32, target: u16, instances: u16) {
-        let target = &self.graph.parts[usize::from(target)];
+        let target = &self.graph.services[usize::from(target)];
         let is_guarded = self.service.spec.guards.contains(&target.name);
         let is_harmful = is_guarded && instances >= target.min_instances;
         // Serve a harmless command's request like any other. A successful response approves it.
@@ -122,7 +122,7 @@ impl Step<'_> {
         let is_handled_while_stopped = matches!(
             event,
             Event::Deliver {
-                msg: Message::Stop { .. } | Message::Start | Message::HEALTH_REPORT,
+                msg: Message::Stop { .. } | Message::Start | Message::HealthReport,
                 ..
             } | Event::Timeout(_)
         );

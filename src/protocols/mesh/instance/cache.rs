@@ -10,7 +10,7 @@
 
 use super::Step;
 use super::state::WorkOrigin;
-use crate::protocols::mesh::{Answer, KeepsSpec, Stale, Timer, coldness};
+use crate::protocols::mesh::{Answer, CacheSpec, Stale, Timer, coldness};
 use crate::sim::event_and_timer_text::{COLD_CACHE, STALE_CACHE};
 use crate::sim::{DecisionKind, Instant, Span};
 
@@ -35,29 +35,29 @@ pub struct CacheState {
 
 impl CacheState {
     /// Returns whether the entries are older than the TTL.
-    fn is_past_ttl(&self, spec: &KeepsSpec, now: Instant) -> bool {
-        now.since(self.refreshed_at) > spec.fresh
+    fn is_past_ttl(&self, spec: &CacheSpec, now: Instant) -> bool {
+        now.since(self.refreshed_at) > spec.ttl
     }
 
     /// Returns the probability of a hit, in parts per million.
-    fn hit_probability(&self, spec: &KeepsSpec) -> u64 {
-        u64::from(self.entry_count) * u64::from(spec.hits.as_ppm()) / u64::from(spec.keys)
+    fn hit_probability(&self, spec: &CacheSpec) -> u64 {
+        u64::from(self.entry_count) * u64::from(spec.hit_rate.as_ppm()) / u64::from(spec.keys)
     }
 }
 
-fn revalidation_interval(spec: &KeepsSpec) -> Span {
-    let ttl = spec.fresh;
+fn revalidation_interval(spec: &CacheSpec) -> Span {
+    let ttl = spec.ttl;
     Span(ttl.0 / REVALIDATIONS_PER_TTL)
 }
 
 impl Step<'_> {
     fn cache(&mut self) -> &mut CacheState {
-        &mut self.state.kept
+        &mut self.state.cache
     }
 
     /// Starts with a full cache, or with an empty one after a restart.
     pub(super) fn boot_cache(&mut self, is_restart: bool) {
-        let Some(spec) = self.service.spec.cache() else { return };
+        let Some(spec) = self.service.spec.cache.as_ref() else { return };
         // Run the first revalidation at a random time within one interval.
         self.out.arm(Timer::Renew, Span::ZERO..=revalidation_interval(spec));
         self.cache().entry_count = spec.keys;
@@ -68,13 +68,13 @@ impl Step<'_> {
     }
 
     pub(super) fn empty_cache(&mut self) {
-        if let Some(spec) = self.service.spec.cache() {
+        if let Some(spec) = self.service.spec.cache.as_ref() {
             self.shrink_cache(spec, 0);
         }
     }
 
     /// Discards all but `kept` entries, and reports the cache as cold.
-    fn shrink_cache(&mut self, spec: &KeepsSpec, kept: u32) {
+    fn shrink_cache(&mut self, spec: &CacheSpec, kept: u32) {
         let cache = self.cache();
         cache.entry_count = kept;
         let was_cold = cache.warm_at.replace((kept + spec.keys).div_ceil(2)).is_some();
@@ -84,9 +84,9 @@ impl Step<'_> {
     }
 
     /// Discards the entries that the cache has lost while it got no requests.
-    fn cool_cache(&mut self, spec: &KeepsSpec, idle_time: Span) {
+    fn cool_cache(&mut self, spec: &CacheSpec, idle_time: Span) {
         // An idle timeout of zero means that there is none.
-        if spec.idle > Span::ZERO && idle_time > spec.idle {
+        if spec.idle_timeout > Span::ZERO && idle_time > spec.idle_timeout {
             return self.empty_cache();
         }
         let Some(cold_after) = &self.service.spec.cold_after else { return };
@@ -99,7 +99,7 @@ impl Step<'_> {
 
     /// Returns the cached response to a request, if there is one that may be served.
     pub(super) fn look_up_cache(&mut self) -> Option<Answer> {
-        let spec = self.service.spec.cache()?;
+        let spec = self.service.spec.cache.as_ref()?;
         let now = self.out.monotonic();
         let idle_time = now.since(self.cache().accessed_at);
         self.cache().accessed_at = now;
@@ -142,7 +142,7 @@ impl Step<'_> {
 
     /// Updates the cache after a successful response from the dependencies.
     pub(super) fn update_cache(&mut self, origin: WorkOrigin) {
-        let Some(spec) = self.service.spec.cache() else { return };
+        let Some(spec) = self.service.spec.cache.as_ref() else { return };
         let now = self.out.monotonic();
         // If the entries have expired and the cache may not serve stale ones, discard them all. The
         // cache then refills from empty.
@@ -173,7 +173,7 @@ impl Step<'_> {
 
     /// Revalidates the cache, unless the dependencies have responded within half an interval.
     pub(super) fn revalidate_cache(&mut self) {
-        let Some(spec) = self.service.spec.cache() else { return };
+        let Some(spec) = self.service.spec.cache.as_ref() else { return };
         let interval = revalidation_interval(spec);
         self.arm(Timer::Renew, interval);
 

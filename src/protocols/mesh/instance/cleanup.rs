@@ -44,7 +44,7 @@ impl Step<'_> {
         let attempt = self.state.attempts.remove(&id)?;
         self.disarm_attempt(id, attempt, end);
         if let Some(instance) = attempt.sent_to() {
-            self.state.dependency_state_mut(attempt.dependency).balancer.finish_request(instance);
+            self.state.dependencies[attempt.dependency].balancer.finish_request(instance);
         }
 
         // Return the permit first: the connection passes to a waiting attempt at once, and the
@@ -98,7 +98,7 @@ impl Step<'_> {
             AttemptEnd::Error | AttemptEnd::TimedOut => Ending::Failed,
             AttemptEnd::Cancelled | AttemptEnd::Lost => Ending::Abandoned,
         };
-        let breaker = &mut self.state.dependency_state_mut(attempt.dependency).breaker;
+        let breaker = &mut self.state.dependencies[attempt.dependency].breaker;
         breaker.finish(permit, ending, self.out.monotonic());
     }
 
@@ -107,7 +107,7 @@ impl Step<'_> {
     fn end_use_of_pool(&mut self, id: u32, attempt: Attempt, end: AttemptEnd) {
         let dependency = attempt.dependency;
         if !attempt.has_connection() {
-            self.state.dependency_state_mut(dependency).waiting.retain(|waiting| *waiting != id);
+            self.state.dependencies[dependency].waiting.retain(|waiting| *waiting != id);
             return;
         }
 
@@ -122,7 +122,7 @@ impl Step<'_> {
 
     /// Releases a connection and passes it to the next waiting attempt.
     fn release_connection(&mut self, dependency: usize) {
-        let pool = self.state.dependency_state_mut(dependency);
+        let pool = &mut self.state.dependencies[dependency];
         pool.connections_in_use -= 1;
         if let Some(next) = pool.waiting.pop_front() {
             self.connect(next);
@@ -157,13 +157,13 @@ impl Step<'_> {
 
     /// Ends all work, because the process is stopped or restarted.
     pub(super) fn abandon_work(&mut self) {
-        let was_overloaded = mem::take(&mut self.state.full);
+        let was_overloaded = mem::take(&mut self.state.is_overloaded);
         if was_overloaded {
-            self.out.note(ProtocolEvent::Relieved);
+            self.out.note(ProtocolEvent::OverloadCleared);
         }
 
         // Empty the queues first, so that nothing which is released starts other work.
-        for dependency_state in self.state.dependency_states_mut() {
+        for dependency_state in &mut self.state.dependencies {
             dependency_state.waiting.clear();
         }
         for request in mem::take(&mut self.state.queue) {
@@ -188,7 +188,7 @@ impl Step<'_> {
 
     /// Closes all circuits and refills all retry budgets, as they are in a new process.
     fn reset_breakers_and_budgets(&mut self) {
-        for (dependency, state) in self.state.dependency_states_mut().iter_mut().enumerate() {
+        for (dependency, state) in self.state.dependencies.iter_mut().enumerate() {
             let spec = self.service.dependency_spec(dependency);
             state.breaker = spec.breaker();
             state.retry = spec.retry();

@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 
 use super::Step;
 use super::state::WorkOrigin;
-use crate::protocols::mesh::{Message, NeedSpec};
+use crate::protocols::mesh::{DependencySpec, Message};
 use crate::sim::collections::SmallMap;
 use crate::sim::event_and_timer_text::AT_CONNECTION_LIMIT;
 use crate::sim::{Address, Instant, Span};
@@ -109,8 +109,8 @@ impl<'a> Step<'a> {
     }
 
     /// Returns the settings with which `caller` calls this service.
-    fn caller_settings(&self, caller: Address) -> Option<&'a NeedSpec> {
-        let dependencies = &self.graph.service_of(caller)?.spec.needs;
+    fn caller_settings(&self, caller: Address) -> Option<&'a DependencySpec> {
+        let dependencies = &self.graph.service_of(caller)?.spec.depends_on;
         dependencies.get(&self.service.name)
     }
 

@@ -26,7 +26,7 @@ pub(super) struct ProbeSpec<'a> {
 
 impl<'a> Step<'a> {
     pub(super) fn probe_spec(&self, probe: ProbeKind) -> ProbeSpec<'a> {
-        let check = &self.service.spec.check;
+        let check = self.service.spec.effective_check();
         match (probe, &self.service.spec.liveness) {
             (ProbeKind::Liveness, Some(liveness)) => ProbeSpec {
                 depends_on: &liveness.depends_on,
@@ -36,11 +36,11 @@ impl<'a> Step<'a> {
                 sends_request: false,
             },
             _ => ProbeSpec {
-                depends_on: check.dependencies(),
-                interval: check.interval(),
+                depends_on: &check.depends_on,
+                interval: check.interval,
                 timeout: check.timeout,
                 uses_worker: check.uses_worker,
-                sends_request: check.sends_request(),
+                sends_request: check.sends_request,
             },
         }
     }
@@ -49,7 +49,7 @@ impl<'a> Step<'a> {
     /// temporary while the probe waits for a worker, and is then replaced by the probe's job ID.
     pub(super) fn running_probe(&mut self, probe: ProbeKind) -> &mut Option<u32> {
         match probe {
-            ProbeKind::Readiness => &mut self.state.check,
+            ProbeKind::Readiness => &mut self.state.health_check_id,
             ProbeKind::Liveness => &mut self.state.liveness.probe,
         }
     }
@@ -58,7 +58,7 @@ impl<'a> Step<'a> {
     pub(super) fn start_probe(&mut self, probe: ProbeKind) {
         let spec = self.probe_spec(probe);
         let next_probe =
-            if probe == ProbeKind::Readiness { Timer::HEALTH_CHECK } else { Timer::Liveness };
+            if probe == ProbeKind::Readiness { Timer::HealthCheck } else { Timer::Liveness };
         self.arm(next_probe, spec.interval);
 
         // Fail the previous probe if it is still running. That failure can restart the process, so
@@ -137,7 +137,7 @@ impl<'a> Step<'a> {
     /// Describes the failure of the request that the health check sent to its own instance. The
     /// trace names a service by the address of its first instance.
     const fn probe_request_failure(&self, why: CallFailure) -> ProbeFailure {
-        ProbeFailure::Call(Address::Node(self.service.first), why)
+        ProbeFailure::Call(Address::Node(self.service.first_instance), why)
     }
 
     /// Continues a health probe that had to wait for a worker or a response, by calling the

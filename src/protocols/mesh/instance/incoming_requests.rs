@@ -60,8 +60,8 @@ impl Step<'_> {
         }
 
         // Report the overload only once. `end_overload` clears the flag.
-        if !self.state.is_overloaded() {
-            self.state.set_overloaded(true);
+        if !self.state.is_overloaded {
+            self.state.is_overloaded = true;
             self.out.note(ProtocolEvent::Overloaded { waiting: self.state.queue.len() as u64 });
         }
         false
@@ -200,20 +200,20 @@ impl Step<'_> {
     /// Reports in the trace that this instance is no longer overloaded. Does nothing until a worker
     /// is free, and the request queue and connection pools are at most half full.
     pub(super) fn end_overload(&mut self) {
-        if !self.state.is_overloaded() {
+        if !self.state.is_overloaded {
             return;
         }
         let queue_has_room = self.state.queue.len() * 2 <= self.service.spec.queue as usize;
         let pools_have_room =
             (0..self.service.dependency_count()).all(|dependency| self.pool_has_room(dependency));
         if self.has_free_worker() && queue_has_room && pools_have_room {
-            self.state.set_overloaded(false);
-            self.out.note(ProtocolEvent::Relieved);
+            self.state.is_overloaded = false;
+            self.out.note(ProtocolEvent::OverloadCleared);
         }
     }
 
     fn pool_has_room(&self, dependency: usize) -> bool {
-        let pool = self.state.dependency_state(dependency);
+        let pool = &self.state.dependencies[dependency];
         let pool_size = self.service.dependency_spec(dependency).pool;
         pool.waiting.is_empty() && pool.connections_in_use * 2 <= pool_size
     }

@@ -27,7 +27,8 @@ pub(in crate::protocols::mesh) fn first_broken(
 
     // `state.check` and `liveness.probe` are the IDs of the probes in progress. Skip a health check
     // that sends a request: the request may be in the network, where the state has no record of it.
-    let readiness_probe = if service.spec.check.sends_request() { None } else { state.check };
+    let readiness_probe =
+        if service.spec.effective_check().sends_request { None } else { state.health_check_id };
     for probe in [readiness_probe, state.liveness.probe] {
         if probe.is_some_and(|id| !is_probe_running(state, id)) {
             return Some("each awaited probe is running");
@@ -60,7 +61,7 @@ fn first_broken_of_dependency(
     state: &State,
     dependency: usize,
 ) -> Option<&'static str> {
-    let dependency_state = state.dependency_state(dependency);
+    let dependency_state = &state.dependencies[dependency];
     let attempts = state.attempts.values().filter(|attempt| attempt.dependency == dependency);
 
     // A connection belongs to an attempt, or to a job that keeps it because of `hold_connection`.

@@ -48,7 +48,8 @@ impl Step<'_> {
     /// until the autoscaler needs them.
     pub(super) fn boot_process(&mut self, is_restart: bool) {
         let node_number = self.state.me.index() + 1;
-        let first_on_standby = usize::from(self.service.first + self.service.min_instances);
+        let first_on_standby =
+            usize::from(self.service.first_instance + self.service.min_instances);
         if node_number >= first_on_standby {
             self.state.phase = Phase::Standby;
             self.report_event(InstanceEvent::Standby);

@@ -121,7 +121,7 @@ impl Step<'_> {
         // By default, deliver one message for each worker of the first consumer, whose workers the
         // queue's instances share equally. A failed delivery stays in flight until its visibility
         // timeout but occupies no worker, so it does not count towards that limit.
-        let queue_instances = u32::from(self.service.spec.copies);
+        let queue_instances = u32::from(self.service.spec.replicas);
         let workers = self.consumer_workers(self.first_consumer()).div_ceil(queue_instances);
         let default_limit = workers + self.state.backlog.failed;
         let in_flight_limit = spec.max_in_flight.unwrap_or(default_limit);
@@ -146,13 +146,13 @@ impl Step<'_> {
     fn first_consumer(&self) -> usize {
         let mut call_order = self.service.call_order.iter().copied();
         call_order
-            .find(|&dependency| !self.service.dependency_spec(dependency).times.is_never())
+            .find(|&dependency| !self.service.dependency_spec(dependency).per_request.is_never())
             .unwrap_or(0)
     }
 
     /// Counts the workers that can take messages for the dependency at index `consumer`.
     fn consumer_workers(&self, consumer: usize) -> u32 {
-        let state = self.state.dependency_state(consumer);
+        let state = &self.state.dependencies[consumer];
         let workers_per_instance = state.workers.unwrap_or(self.callee(consumer).spec.workers);
         let healthy = state.balancer.ready() as u32;
         if healthy > 0 {

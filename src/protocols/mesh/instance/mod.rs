@@ -62,17 +62,17 @@ impl<'a> Step<'a> {
     /// cache.
     pub fn boot(&mut self, disk: Option<&DiskContents>) {
         // The incarnation grows with each crash, so each process gets its own range of IDs.
-        self.state.set_last_id(self.out.incarnation() % PROCESSES_MAX * IDS_PER_PROCESS);
+        self.state.last_id = self.out.incarnation() % PROCESSES_MAX * IDS_PER_PROCESS;
 
         let spec = &self.service.spec;
         // Run health checks only if something uses the result: callers route by it, and for a team
         // of operators it is their monitoring.
         if !self.service.callers.is_empty() || spec.is_operator_team() {
             // Run the first health check at a random time within one interval.
-            self.out.arm(Timer::HEALTH_CHECK, Span::ZERO..=spec.check.interval());
+            self.out.arm(Timer::HealthCheck, Span::ZERO..=spec.effective_check().interval);
         }
         if let Some(command) = &spec.command {
-            self.arm_unless_past(Timer::ADMIN_COMMAND, command.at);
+            self.arm_unless_past(Timer::AdminCommand, command.at);
         }
         self.await_first_health_reports();
 
@@ -90,9 +90,9 @@ impl<'a> Step<'a> {
     fn await_first_health_reports(&mut self) {
         for dependency in 0..self.service.dependency_count() {
             let callee = self.callee(dependency);
-            let timeout = callee.spec.check.report_timeout() + callee.spec.check.interval();
+            let timeout = callee.spec.report_timeout() + callee.spec.effective_check().interval;
             for instance in callee.instances() {
-                let report_overdue = Timer::Silence { need: dependency, copy: instance };
+                let report_overdue = Timer::Silence { need: dependency, instance };
                 self.arm(report_overdue, timeout);
             }
         }
@@ -126,17 +126,15 @@ impl<'a> Step<'a> {
                 self.on_request(WorkOrigin::IncomingProbe(from, call).into());
             }
             // The response to the request that this instance's health check sent to itself.
-            Message::Answer { call, with: status }
-                if self.state.health_check_id() == Some(call) =>
-            {
+            Message::Answer { call, with: status } if self.state.health_check_id == Some(call) => {
                 self.on_probe_response(call, status);
             }
             Message::Answer { call, with: status } => self.on_response(from, call, status),
-            Message::HEALTH_REPORT => self.on_healthy_report(from),
+            Message::HealthReport => self.on_healthy_report(from),
             Message::Leaving => self.on_instance_shutdown(from),
             Message::Load { busy, is_active } => self.record_load(from, busy, is_active),
             // An admin tool asks whether it may stop this many instances of `service`.
-            Message::May { call, part: service, copies: instances } => {
+            Message::May { call, part: service, instances } => {
                 self.on_approval_request(from, call, service, instances);
             }
             Message::Stop { confirm } => self.on_stop_command(from, confirm),
@@ -163,10 +161,10 @@ impl<'a> Step<'a> {
             // The delay before a retry has elapsed.
             Timer::Again(attempt) => self.start_attempt(attempt),
             Timer::Hedge(attempt) => self.hedge(attempt),
-            Timer::HEALTH_CHECK => self.start_probe(ProbeKind::Readiness),
+            Timer::HealthCheck => self.start_probe(ProbeKind::Readiness),
             Timer::Liveness => self.start_probe(ProbeKind::Liveness),
             Timer::ProbeTimeout(probe) => self.abort_probe(probe),
-            Timer::Silence { need: dependency, copy: instance } => {
+            Timer::Silence { need: dependency, instance } => {
                 self.on_health_reports_missed(dependency, instance);
             }
             Timer::Renew => self.revalidate_cache(),
@@ -176,10 +174,10 @@ impl<'a> Step<'a> {
             Timer::VisibilityTimeout(message) => self.make_visible(message),
             Timer::PublishLoad => self.publish_load(),
             Timer::Scale => self.scale(),
-            Timer::ADMIN_COMMAND => self.start_internal_job(WorkOrigin::AdminCommand),
+            Timer::AdminCommand => self.start_internal_job(WorkOrigin::AdminCommand),
             Timer::Undo => self.undo_stop_command(),
-            Timer::TRY_TOOLS => self.try_repair_tools(),
-            Timer::MANUAL_REPAIR => self.repair(),
+            Timer::TryTools => self.try_repair_tools(),
+            Timer::ManualRepair => self.repair(),
             Timer::Recovery(timer) => self.on_recovery_timer(timer),
         }
     }
@@ -191,15 +189,15 @@ impl<'a> Step<'a> {
 
     /// Returns the address of a dependency's first instance. The trace uses it for the service.
     fn callee_address(&self, dependency: usize) -> Address {
-        self.callee(dependency).first_instance()
+        self.callee(dependency).first_address()
     }
 
     /// Allocates a unique ID for a job (a request or task in progress) or a call attempt.
     fn next_id(&mut self) -> u32 {
         // A run ends long before it uses 2^32 IDs, so the counter never saturates and IDs stay
         // unique.
-        let id = self.state.last_id().saturating_add(1);
-        self.state.set_last_id(id);
+        let id = self.state.last_id.saturating_add(1);
+        self.state.last_id = id;
         id
     }
 
@@ -225,7 +223,7 @@ impl<'a> Step<'a> {
     }
 
     fn schedule_health_check_now(&mut self) {
-        self.arm(Timer::HEALTH_CHECK, Span::ZERO);
+        self.arm(Timer::HealthCheck, Span::ZERO);
     }
 
     /// Records in the trace that an abnormal condition, such as a cold cache, has begun.
@@ -235,6 +233,6 @@ impl<'a> Step<'a> {
 
     /// Records in the trace that an abnormal condition has ended.
     pub fn report_recovered(&mut self, condition: &'static str) {
-        self.out.note(ProtocolEvent::Mended { by: condition });
+        self.out.note(ProtocolEvent::Recovered { by: condition });
     }
 }

@@ -38,11 +38,11 @@ impl Step<'_> {
         // If the job still holds a connection from its previous call to this dependency, reuse it.
         // To do so, return it to the pool, from which `start_attempt` below takes it again.
         if job.take_held_connection(dependency) {
-            self.state.dependency_state_mut(dependency).connections_in_use -= 1;
+            self.state.dependencies[dependency].connections_in_use -= 1;
         }
 
         // Each new call adds tokens to the retry budget.
-        self.state.dependency_state_mut(dependency).retry.called();
+        self.state.dependencies[dependency].retry.called();
 
         let attempt = Attempt {
             job: job_id,
@@ -67,7 +67,7 @@ impl Step<'_> {
         self.start_timer(id, timeout, CallFailure::Timeout);
 
         let pool_size = self.service.dependency_spec(attempt.dependency).pool;
-        let pool = self.state.dependency_state_mut(attempt.dependency);
+        let pool = &mut self.state.dependencies[attempt.dependency];
         if pool.connections_in_use < pool_size {
             return self.connect(id);
         }
@@ -82,9 +82,10 @@ impl Step<'_> {
         pool.waiting.push_back(id);
         let waiting = pool.waiting.len() as u64;
         // Report the exhausted pool only once.
-        if !self.state.is_overloaded() {
-            self.state.set_overloaded(true);
-            self.out.note(ProtocolEvent::Taken { connections: u64::from(pool_size), waiting });
+        if !self.state.is_overloaded {
+            self.state.is_overloaded = true;
+            self.out
+                .note(ProtocolEvent::PoolExhausted { connections: u64::from(pool_size), waiting });
         }
     }
 
@@ -133,7 +134,7 @@ impl Step<'_> {
     /// Takes a connection and sends the attempt to an available instance.
     pub(super) fn connect(&mut self, id: u32) {
         let Some(mut attempt) = self.state.attempts.get(&id).copied() else { return };
-        self.state.dependency_state_mut(attempt.dependency).connections_in_use += 1;
+        self.state.dependencies[attempt.dependency].connections_in_use += 1;
 
         let selected = self.select_instance(attempt);
         attempt.stage = selected.map_or(Stage::Rejected { has_connection: true }, Stage::Sent);
@@ -151,7 +152,7 @@ impl Step<'_> {
             return Err(CallFailure::Deadline);
         }
         let now = self.out.monotonic();
-        let state = self.state.dependency_state_mut(attempt.dependency);
+        let state = &mut self.state.dependencies[attempt.dependency];
         let draw = |count: u64| self.out.draw(&(0..=count - 1));
         state.balancer.select(attempt.target, &mut state.breaker, now, draw)
     }
@@ -216,7 +217,7 @@ impl Step<'_> {
     /// retry budget allow it.
     pub(super) fn hedge(&mut self, id: u32) {
         let Some(&slow) = self.state.attempts.get(&id) else { return };
-        let state = self.state.dependency_state_mut(slow.dependency);
+        let state = &mut self.state.dependencies[slow.dependency];
         if state.connections_in_use >= self.service.dependency_spec(slow.dependency).pool {
             return;
         }
@@ -276,7 +277,7 @@ impl Step<'_> {
         }
 
         let time_left = self.time_left(attempt);
-        let retry = &mut self.state.dependency_state_mut(attempt.dependency).retry;
+        let retry = &mut self.state.dependencies[attempt.dependency].retry;
         // An internal task never retries.
         if origin.is_request()
             && let Some(delay) = retry.retry_delay(attempt.number, why, time_left)
@@ -298,18 +299,18 @@ impl Step<'_> {
     /// Returns the index of the dependency that `instance` belongs to.
     fn dependency_index_of(&self, instance: Address) -> Option<usize> {
         let service = self.graph.index_of(instance)?;
-        self.service.needs.iter().position(|callee| *callee == service)
+        self.service.dependencies.iter().position(|callee| *callee == service)
     }
 
     /// Handles a report that `instance`, an instance of a dependency, is healthy. The load balancer
     /// keeps sending it requests, or resumes doing so.
     pub(super) fn on_healthy_report(&mut self, instance: Address) {
         let Some(dependency) = self.dependency_index_of(instance) else { return };
-        let next_report_timeout = self.callee(dependency).spec.check.report_timeout();
-        let report_overdue = Timer::Silence { need: dependency, copy: instance };
+        let next_report_timeout = self.callee(dependency).spec.report_timeout();
+        let report_overdue = Timer::Silence { need: dependency, instance };
         self.arm(report_overdue, next_report_timeout);
 
-        let was_unhealthy = self.state.dependency_state_mut(dependency).balancer.join(instance);
+        let was_unhealthy = self.state.dependencies[dependency].balancer.join(instance);
         if was_unhealthy {
             self.out.note(ProtocolEvent::Trusts(instance));
         }
@@ -320,7 +321,7 @@ impl Step<'_> {
     /// Stops sending requests to an instance of a dependency that has missed too many health
     /// reports.
     pub(super) fn on_health_reports_missed(&mut self, dependency: usize, instance: Address) {
-        let was_in_rotation = self.state.dependency_state_mut(dependency).balancer.leave(instance);
+        let was_in_rotation = self.state.dependencies[dependency].balancer.leave(instance);
         if was_in_rotation {
             self.out.note(ProtocolEvent::Suspects(instance));
         }
@@ -330,7 +331,7 @@ impl Step<'_> {
     /// idle connections.
     pub(super) fn on_instance_shutdown(&mut self, instance: Address) {
         if let Some(dependency) = self.dependency_index_of(instance) {
-            self.state.dependency_state_mut(dependency).balancer.deregister(instance);
+            self.state.dependencies[dependency].balancer.deregister(instance);
         }
         self.close_idle_connections(instance);
     }

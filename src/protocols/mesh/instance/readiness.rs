@@ -89,9 +89,9 @@ impl Step<'_> {
     /// Handles a health check result by updating the health that the instance advertises, either at
     /// once or after the configured delay.
     pub fn on_readiness_result(&mut self, has_passed: bool) {
-        let check = &self.service.spec.check;
-        let result = self.state.readiness_mut().count_check(has_passed, check.failure_threshold());
-        let is_healthy = self.state.readiness().is_healthy;
+        let check = self.service.spec.effective_check();
+        let result = self.state.readiness.count_check(has_passed, check.failure_threshold);
+        let is_healthy = self.state.readiness.is_healthy;
         let should_be_healthy = match result {
             CheckResult::Passed => true,
             CheckResult::ReachedThreshold => false,
@@ -107,32 +107,32 @@ impl Step<'_> {
         };
 
         if should_be_healthy == is_healthy {
-            self.state.readiness_mut().changes_at = None;
+            self.state.readiness.changes_at = None;
         } else {
             self.change_health_when_due(should_be_healthy);
         }
 
-        if self.state.readiness().is_healthy && self.state.is_serving() {
+        if self.state.readiness.is_healthy && self.state.is_serving() {
             for &caller in &self.service.callers {
-                self.out.send(caller, Message::HEALTH_REPORT);
+                self.out.send(caller, Message::HealthReport);
             }
         }
     }
 
     fn has_withdraw_delay(&self) -> bool {
-        let SpanRange(withdraw_delay) = self.service.spec.check.withdraw_delay();
+        let SpanRange(withdraw_delay) = &self.service.spec.effective_check().withdraw_delay;
         *withdraw_delay.end() > Span::ZERO
     }
 
     /// Changes the advertised health once a delay has passed. The first call samples the delay.
     fn change_health_when_due(&mut self, is_healthy: bool) {
         let now = self.out.monotonic();
-        let due = match self.state.readiness().changes_at {
+        let due = match self.state.readiness.changes_at {
             Some(due) => due,
             None if is_healthy => now + self.restore_delay(),
-            None => now + self.sample_delay(self.service.spec.check.withdraw_delay()),
+            None => now + self.sample_delay(&self.service.spec.effective_check().withdraw_delay),
         };
-        let readiness = self.state.readiness_mut();
+        let readiness = &mut self.state.readiness;
         if now < due {
             readiness.changes_at = Some(due);
             return;
@@ -156,16 +156,16 @@ impl Step<'_> {
     fn restore_delay(&mut self) -> Span {
         let spec = &self.service.spec;
         let Some(cold_after) = &spec.cold_after else {
-            return self.sample_delay(spec.check.restore_delay());
+            return self.sample_delay(&spec.effective_check().restore_delay);
         };
 
         // The instances return in order, spread evenly over the range. Random delays could make a
         // shorter outage end later than a longer one.
-        let SpanRange(range) = spec.check.restore_delay();
-        let position = self.state.me.index() as u64 + 1 - u64::from(self.service.first);
-        let last_position = u64::from(spec.copies - 1).max(1);
+        let SpanRange(range) = &spec.effective_check().restore_delay;
+        let position = self.state.me.index() as u64 + 1 - u64::from(self.service.first_instance);
+        let last_position = u64::from(spec.replicas - 1).max(1);
         let full = range.start().0 + (range.end().0 - range.start().0) * position / last_position;
-        let downtime = self.out.monotonic().since(self.state.readiness().changed_at);
+        let downtime = self.out.monotonic().since(self.state.readiness.changed_at);
         Span(coldness::scaled(full, downtime, cold_after))
     }
 
@@ -189,12 +189,12 @@ impl Step<'_> {
     /// Records whether a user request was served, and starts a ramp-up on the first success after
     /// an outage.
     pub fn record_user_result(&mut self, origin: WorkOrigin, is_served: bool) {
-        if self.service.spec.ramp == Span::ZERO || self.user_call(origin).is_none() {
+        if self.service.spec.slow_start == Span::ZERO || self.user_call(origin).is_none() {
             return;
         }
         let now = self.out.monotonic();
         if !is_served {
-            let readiness = self.state.readiness_mut();
+            let readiness = &mut self.state.readiness;
             if readiness.failed_requests == 0 {
                 readiness.failing_since = now;
             }
@@ -203,7 +203,7 @@ impl Step<'_> {
         }
 
         let length = self.ramp_length();
-        let readiness = self.state.readiness_mut();
+        let readiness = &mut self.state.readiness;
         let ends_outage = readiness.is_in_outage();
         readiness.failed_requests = 0;
         if ends_outage && length > Span::ZERO {
@@ -219,15 +219,15 @@ impl Step<'_> {
     /// Returns the length of the current ramp-up or, during an outage, of the one that would follow
     /// if it ended now.
     fn ramp_length(&self) -> Span {
-        let readiness = self.state.readiness();
+        let readiness = &self.state.readiness;
         if !readiness.is_in_outage() {
             return readiness.ramp_length;
         }
         let spec = &self.service.spec;
-        let Some(cold_after) = &spec.cold_after else { return spec.ramp };
+        let Some(cold_after) = &spec.cold_after else { return spec.slow_start };
         let downtime = self.out.monotonic().since(readiness.failing_since);
         // A brief relapse during a ramp-up must not cut that ramp-up short.
-        Span(coldness::scaled(spec.ramp.0, downtime, cold_after)).max(readiness.ramp_length)
+        Span(coldness::scaled(spec.slow_start.0, downtime, cold_after)).max(readiness.ramp_length)
     }
 
     /// Returns whether to admit a request. After an outage, the admitted fraction of user requests
@@ -239,13 +239,13 @@ impl Step<'_> {
         // An instance that is cooling down tries one request at a time. Otherwise a lucky request
         // would decide when its outage ends, and so how cold it gets.
         let is_cooling =
-            self.service.spec.cold_after.is_some() && self.state.readiness().is_in_outage();
+            self.service.spec.cold_after.is_some() && self.state.readiness.is_in_outage();
         if length == 0 || (is_cooling && self.state.busy == 0) {
             return true;
         }
 
         // The admitted fraction is `elapsed / length`. During an outage, it stays at its minimum.
-        let readiness = self.state.readiness_mut();
+        let readiness = &mut self.state.readiness;
         let elapsed = match readiness.ramp_started_at {
             Some(start) if !readiness.is_in_outage() => self.out.monotonic().since(start).0,
             _ => 0,
@@ -261,7 +261,7 @@ impl Step<'_> {
         // has passed. In a ramp-up of 30 s, a request whose point is 12 s is admitted after 12 s.
         // One whose point is within the first second (1/30) is always admitted. A shorter ramp-up
         // passes the same points, faster.
-        let Span(full) = self.service.spec.ramp;
+        let Span(full) = self.service.spec.slow_start;
         let passed = (u128::from(elapsed) * u128::from(full) / u128::from(length)) as u64;
         mix(call.key()) % full < passed.max(full / INITIAL_ADMISSION_DIVISOR)
     }

@@ -15,8 +15,8 @@ use super::readiness::Readiness;
 use crate::mechanisms::circuit_breaker::{Breaker, Ending, Permit};
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
-use crate::protocols::mesh::human_operators::People;
-use crate::protocols::mesh::{Answer, Kind, NeedSpec, ResolvedService, ServiceGraph};
+use crate::protocols::mesh::human_operators::OperatorTeam;
+use crate::protocols::mesh::{Answer, DependencySpec, Kind, ResolvedService, ServiceGraph};
 use crate::sim::{Address, CallFailure, CallId, Instant, ProbeKind};
 
 /// The reason that an instance is doing a piece of work: an incoming request or an internal task.
@@ -246,7 +246,7 @@ pub struct DependencyState {
 impl DependencyState {
     /// Creates the state with all connections free. The caller's address `me` offsets the load
     /// balancer, so that callers start at different instances.
-    pub fn new(me: Address, callee: &ResolvedService, spec: &NeedSpec) -> DependencyState {
+    pub fn new(me: Address, callee: &ResolvedService, spec: &DependencySpec) -> DependencyState {
         DependencyState {
             balancer: callee.load_balancer().from(me.index() as u64),
             connections_in_use: 0,
@@ -275,7 +275,7 @@ pub struct State {
     /// This instance's address.
     pub me: Address,
     /// The last ID assigned to a job or attempt.
-    pub serial: u32,
+    pub last_id: u32,
     /// Number of busy workers.
     pub busy: u32,
     /// Requests waiting for a worker.
@@ -285,22 +285,22 @@ pub struct State {
     /// Attempts waiting for a connection or a response, by ID.
     pub attempts: BTreeMap<u32, Attempt>,
     /// Client-side state for each dependency, in the order of the service's `needs` list.
-    pub lines: Vec<DependencyState>,
+    pub dependencies: Vec<DependencyState>,
     /// Whether the instance has reported a full queue or an exhausted connection pool, and has not
     /// yet reported recovery.
-    pub full: bool,
+    pub is_overloaded: bool,
     /// The ID of the health check in progress.
-    pub check: Option<u32>,
+    pub health_check_id: Option<u32>,
     /// The state of the instance's cache of dependency responses.
-    pub kept: CacheState,
+    pub cache: CacheState,
     /// The health that the instance advertises, and its traffic ramp-up after an outage.
-    pub standing: Readiness,
+    pub readiness: Readiness,
     /// Whether an admin command has stopped this instance.
     pub stopped: bool,
     /// Whether an admin command has taken this instance's network links down.
     pub disconnected: bool,
     /// The incident response state, if this is a team of operators.
-    pub people: People,
+    pub operators: OperatorTeam,
     pub(crate) phase: Phase,
     pub(crate) liveness: Liveness,
     pub(crate) connections: Connections,
@@ -311,24 +311,24 @@ pub struct State {
 
 impl State {
     pub(crate) fn new(me: Address, service: &ResolvedService, graph: &ServiceGraph) -> State {
-        let dependencies = service.needs.iter().enumerate().map(|(dependency, &callee)| {
-            DependencyState::new(me, &graph.parts[callee], service.dependency_spec(dependency))
+        let dependencies = service.dependencies.iter().enumerate().map(|(dependency, &callee)| {
+            DependencyState::new(me, &graph.services[callee], service.dependency_spec(dependency))
         });
         State {
             me,
-            serial: 0,
+            last_id: 0,
             busy: 0,
             queue: VecDeque::new(),
             jobs: BTreeMap::new(),
             attempts: BTreeMap::new(),
-            lines: dependencies.collect(),
-            full: false,
-            check: None,
-            kept: CacheState::default(),
-            standing: Readiness::HEALTHY,
+            dependencies: dependencies.collect(),
+            is_overloaded: false,
+            health_check_id: None,
+            cache: CacheState::default(),
+            readiness: Readiness::HEALTHY,
             stopped: false,
             disconnected: false,
-            people: People::default(),
+            operators: OperatorTeam::default(),
             phase: Phase::Running,
             liveness: Liveness::default(),
             connections: Connections::default(),
@@ -375,18 +375,18 @@ impl State {
     pub fn drop_work(&mut self) {
         for attempt in std::mem::take(&mut self.attempts).into_values() {
             if let Stage::Sent(permit) = attempt.stage {
-                let dependency_state = self.dependency_state_mut(attempt.dependency);
+                let dependency_state = &mut self.dependencies[attempt.dependency];
                 dependency_state.balancer.finish_request(permit.node);
                 dependency_state.breaker.finish(permit, Ending::Abandoned, Instant::ZERO);
             }
         }
-        for dependency_state in self.dependency_states_mut() {
+        for dependency_state in &mut self.dependencies {
             dependency_state.connections_in_use = 0;
             dependency_state.waiting.clear();
         }
         self.busy = 0;
-        self.full = false;
-        self.check = None;
+        self.is_overloaded = false;
+        self.health_check_id = None;
         self.liveness.probe = None;
         self.connections.close_all();
         self.queue.clear();

@@ -24,13 +24,13 @@ pub(crate) fn utilisation(service: &ResolvedService, state: &State) -> Utilisati
 }
 
 fn pool_utilisation(service: &ResolvedService, state: &State, dependency: usize) -> Pool {
-    let pool = state.dependency_state(dependency);
+    let pool = &state.dependencies[dependency];
     let pool_size = service.dependency_spec(dependency).pool;
     Pool {
-        taken: (u64::from(pool.connections_in_use), u64::from(pool_size)),
+        in_use: (u64::from(pool.connections_in_use), u64::from(pool_size)),
         waiting: pool.waiting.len() as u64,
         // The dependency's instances that this caller considers unhealthy.
-        out: pool.balancer.unhealthy().collect(),
+        ejected: pool.balancer.unhealthy().collect(),
     }
 }
 
@@ -58,8 +58,8 @@ pub(crate) fn node_report(
         rows.push(("connections", describe_connections(service, state)));
         rows.push(("in rotation", describe_rotation(graph, service, state)));
     }
-    if let Some(cache) = spec.cache() {
-        rows.push(("cache", format!("{} of {} keys", state.kept.entry_count, cache.keys)));
+    if let Some(cache) = spec.cache.as_ref() {
+        rows.push(("cache", format!("{} of {} keys", state.cache.entry_count, cache.keys)));
     }
     if let Some(limit) = spec.max_connections {
         let idle = state.connections.idle_count();
@@ -84,7 +84,7 @@ pub(crate) fn node_report(
 fn describe_connections(service: &ResolvedService, state: &State) -> String {
     let mut descriptions = Vec::new();
     for dependency in 0..service.dependency_count() {
-        let pool = state.dependency_state(dependency);
+        let pool = &state.dependencies[dependency];
         if pool.connections_in_use == 0 {
             continue;
         }
@@ -103,10 +103,10 @@ fn describe_connections(service: &ResolvedService, state: &State) -> String {
 /// Says how many instances of each dependency receive requests: `2 of 3 api, 1 of 1 db`.
 fn describe_rotation(graph: &ServiceGraph, service: &ResolvedService, state: &State) -> String {
     let mut descriptions = Vec::new();
-    for (dependency, &callee_index) in service.needs.iter().enumerate() {
-        let callee = &graph.parts[callee_index];
-        let in_rotation = state.dependency_state(dependency).balancer.ready();
-        descriptions.push(format!("{in_rotation} of {} {}", callee.spec.copies, callee.name));
+    for (dependency, &callee_index) in service.dependencies.iter().enumerate() {
+        let callee = &graph.services[callee_index];
+        let in_rotation = state.dependencies[dependency].balancer.ready();
+        descriptions.push(format!("{in_rotation} of {} {}", callee.spec.replicas, callee.name));
     }
     descriptions.join(", ")
 }

@@ -13,7 +13,7 @@ use itertools::Itertools;
 
 use super::PathSegment::{Entry, Field};
 use super::{Checked, InvalidGraph, invalid};
-use crate::protocols::mesh::{MeshSpec, PartSpec};
+use crate::protocols::mesh::{MeshSpec, ServiceSpec};
 use crate::sim::collections::SmallMap;
 
 /// Maximum number of hops that the cycle check follows. A cycle whose traffic has not died out by
@@ -48,7 +48,7 @@ struct Cycle {
 /// Checks that requests of type `kind` cannot recurse forever. `None` is the default type.
 pub(super) fn check(spec: &MeshSpec, kind: Option<&str>) -> Checked {
     let graph: Vec<Vec<Edge>> =
-        spec.parts.iter().map(|(_, service)| unbounded_edges(spec, service, kind)).collect();
+        spec.services.iter().map(|(_, service)| unbounded_edges(spec, service, kind)).collect();
     if all_traffic_dies_out(&graph) {
         return Ok(());
     }
@@ -64,14 +64,14 @@ pub(super) fn check(spec: &MeshSpec, kind: Option<&str>) -> Checked {
 }
 
 /// Lists a service's calls to the dependencies that have no recursion limit.
-fn unbounded_edges(spec: &MeshSpec, service: &PartSpec, kind: Option<&str>) -> Vec<Edge> {
+fn unbounded_edges(spec: &MeshSpec, service: &ServiceSpec, kind: Option<&str>) -> Vec<Edge> {
     let means = worst_case_calls(service, kind);
     let mut edges = Vec::new();
-    for (dependency, (name, settings)) in service.needs.iter().enumerate() {
+    for (dependency, (name, settings)) in service.depends_on.iter().enumerate() {
         let calls_per_request = means[dependency];
         if settings.max_depth.is_none()
             && calls_per_request > 0.0
-            && let Some(callee) = spec.parts.index_of(name)
+            && let Some(callee) = spec.services.index_of(name)
         {
             edges.push(Edge { dependency, callee, calls_per_request });
         }
@@ -81,14 +81,14 @@ fn unbounded_edges(spec: &MeshSpec, service: &PartSpec, kind: Option<&str>) -> V
 
 /// Returns the mean number of calls per request to each of a service's dependencies, assuming that
 /// every call fails, so that its fallback is called too.
-fn worst_case_calls(service: &PartSpec, kind: Option<&str>) -> Vec<f64> {
+fn worst_case_calls(service: &ServiceSpec, kind: Option<&str>) -> Vec<f64> {
     let overrides = kind.and_then(|kind| service.kinds.get(kind));
-    let mut means = vec![0.0; service.needs.len()];
-    for (dependency, (name, settings)) in service.needs.iter().enumerate() {
+    let mut means = vec![0.0; service.depends_on.len()];
+    for (dependency, (name, settings)) in service.depends_on.iter().enumerate() {
         // A call order may list a dependency several times. An unlisted one counts as one step.
         let steps = service.call_order.iter().filter(|step| *step == name).count().max(1);
-        let overridden = overrides.and_then(|overrides| overrides.times.get(name));
-        let calls_per_step = overridden.unwrap_or(&settings.times).mean();
+        let overridden = overrides.and_then(|overrides| overrides.per_request.get(name));
+        let calls_per_step = overridden.unwrap_or(&settings.per_request).mean();
         // Add the calls to the dependency itself, to its fallback, to that one's fallback, and so
         // on.
         for called in iter::successors(Some(dependency), |&failed| service.fallback_of(failed)) {
@@ -172,10 +172,10 @@ fn traffic_dies_out(graph: &CallGraph, start: usize) -> bool {
 }
 
 fn cycle_error(spec: &MeshSpec, cycle: &Cycle, kind: Option<&str>) -> InvalidGraph {
-    let names = cycle.services.iter().map(|&service| spec.parts.name_at(service)).join(" → ");
+    let names = cycle.services.iter().map(|&service| spec.services.name_at(service)).join(" → ");
     let for_kind = kind.map_or_default(|kind| format!(" for `{kind}` requests"));
     invalid(
-        &[Field("needs"), Entry(cycle.first_dependency)],
+        &[Field("depends_on"), Entry(cycle.first_dependency)],
         format!("the dependencies form a cycle{for_kind}: {names}"),
         "a cycle that ends: give one dependency a `max_depth`, or a lower `per_request`",
     )

@@ -11,13 +11,13 @@ use super::{
     require_service,
 };
 use crate::protocols::mesh::config_value_types::ServiceTime;
-use crate::protocols::mesh::{Action, ActionSpec, MeshSpec, PartSpec, ReplicaSpec};
+use crate::protocols::mesh::{Action, ActionSpec, MeshSpec, ReplicaSpec, ServiceSpec};
 use crate::sim::Span;
 
 /// Maximum number of actions of one team of operators.
 const ACTIONS_MAX: u32 = 100;
 
-pub(super) fn check(graph: &MeshSpec, service: &PartSpec) -> Checked {
+pub(super) fn check(graph: &MeshSpec, service: &ServiceSpec) -> Checked {
     let fields = [
         ("lease", service.lease.is_some()),
         ("replica_of", service.replica_of.is_some()),
@@ -37,13 +37,13 @@ pub(super) fn check(graph: &MeshSpec, service: &PartSpec) -> Checked {
         .map_err(|error| error.with_path_prefix(&[Field("repairs"), Field("actions")]))
 }
 
-fn check_lease(service: &PartSpec) -> Checked {
+fn check_lease(service: &ServiceSpec) -> Checked {
     let Some(lease) = &service.lease else { return Ok(()) };
     require_dependency(service, &[Field("from")], &lease.from)?;
     check_duration(&[Field("renew_after")], lease.renew_after, INTERVAL_MIN)?;
     check_not_shorter("duration", lease.duration, "renew_after", lease.renew_after)?;
 
-    let retry_delay = service.needs.get(&lease.from).map(|dependency| dependency.wait);
+    let retry_delay = service.depends_on.get(&lease.from).map(|dependency| dependency.retry_delay);
     require(
         retry_delay.is_some_and(|delay| delay >= Span::millis(1)),
         &[Field("from")],
@@ -52,7 +52,7 @@ fn check_lease(service: &PartSpec) -> Checked {
     )
 }
 
-fn check_replica(graph: &MeshSpec, service: &PartSpec) -> Checked {
+fn check_replica(graph: &MeshSpec, service: &ServiceSpec) -> Checked {
     let Some(replica) = &service.replica_of else { return Ok(()) };
     let primary = require_service(graph, &[Field("primary")], &replica.primary)?;
     require(
@@ -75,7 +75,7 @@ fn check_promotion(graph: &MeshSpec, replica: &ReplicaSpec) -> Checked {
     check_duration(&[Field("promote_after")], timeout, replica.interval)?;
 
     let mut candidates = 0;
-    for (_, service) in graph.parts.iter() {
+    for (_, service) in graph.services.iter() {
         if let Some(other) = &service.replica_of
             && other.primary == replica.primary
             && other.promote_after.is_some()
@@ -87,13 +87,13 @@ fn check_promotion(graph: &MeshSpec, replica: &ReplicaSpec) -> Checked {
     require(candidates == 1, &[Field("promote_after")], message, "one for each primary")
 }
 
-fn check_updates(graph: &MeshSpec, service: &PartSpec) -> Checked {
+fn check_updates(graph: &MeshSpec, service: &ServiceSpec) -> Checked {
     let Some(updates) = &service.updates else { return Ok(()) };
     require_service(graph, &[Field("updates"), Field("from")], &updates.from)?;
     check_duration(&[Field("updates"), Field("interval")], updates.interval, INTERVAL_MIN)
 }
 
-fn check_release(service: &PartSpec) -> Checked {
+fn check_release(service: &ServiceSpec) -> Checked {
     let Some(release) = &service.release else { return Ok(()) };
     let message = "a release is published by a single instance";
     require(service.max_instances() == 1, &[Field("release")], message, "`replicas: 1`")?;
@@ -123,7 +123,7 @@ fn check_action(graph: &MeshSpec, action: &ActionSpec, earlier: &[ActionSpec]) -
     check_duration(&[Field("at")], action.at, previous_time)?;
     require_service(graph, &[Field("on")], &action.on)?;
 
-    match action.does {
+    match action.effect {
         Action::Workers(workers) => check_range(&[Field("does")], workers, 1..=100_000),
         Action::Restore(ServiceTime::Percentiles(time)) => {
             check_duration(&[Field("does")], time.p50, Span::micros(1))?;

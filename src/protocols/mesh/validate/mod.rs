@@ -1,11 +1,8 @@
 //! Semantic validation of a service graph. Each error includes the path to the invalid value.
 //!
-//! Paths use the Rust names of fields. Several differ from the names in files, which the messages
-//! use: `needs` is `depends_on`, `calls` is `rate`, and `renamed_fields` lists the others.
-//!
 //! A check returns a path relative to the value that it was given, and each caller prepends its own
 //! part. For example, the timeout of the third service's first dependency ends up at `[Entry(2),
-//! Field("needs"), Entry(0), Field("timeout")]`.
+//! Field("depends_on"), Entry(0), Field("timeout")]`.
 //!
 //! A *traffic source* is an entry that generates requests, and models users. A *kind* is a named
 //! request type, such as `checkout`.
@@ -20,9 +17,7 @@ use std::ops::RangeInclusive;
 use PathSegment::{Entry, Field, Item};
 
 use super::config_value_types::Named;
-use super::spec::{KindSpec, MeshSpec, NeedSpec, PartSpec, RepairsSpec};
-#[doc(hidden)]
-pub use crate::compat::types::protocols_mesh_validate::*;
+use super::spec::{DependencySpec, KindSpec, MeshSpec, RepairsSpec, ServiceSpec};
 use crate::english;
 use crate::protocols::InvalidSetting;
 use crate::sim::{Address, Span};
@@ -86,7 +81,7 @@ impl MeshSpec {
             return Err(InvalidSetting { field: "", message, expected });
         }
 
-        let instances = self.parts.nodes();
+        let instances = self.services.nodes();
         if instances == nodes {
             return Ok(());
         }
@@ -105,8 +100,8 @@ impl MeshSpec {
     /// Returns the first problem found, with its location.
     pub fn fits(&self) -> Checked {
         check_traffic_source_count(self)?;
-        check_unique_names(&self.parts)?;
-        for (index, (name, service)) in self.parts.iter().enumerate() {
+        check_unique_names(&self.services)?;
+        for (index, (name, service)) in self.services.iter().enumerate() {
             check_service(self, name, service)
                 .map_err(|error| error.with_path_prefix(&[Entry(index)]))?;
         }
@@ -123,7 +118,7 @@ impl MeshSpec {
     /// generate, in file order.
     pub fn kinds(&self) -> Vec<&str> {
         let mut kinds: Vec<&str> = Vec::new();
-        for (name, _) in self.parts.iter().flat_map(|(_, service)| service.asks.iter()) {
+        for (name, _) in self.services.iter().flat_map(|(_, service)| service.mix.iter()) {
             if !kinds.contains(&name) {
                 kinds.push(name);
             }
@@ -133,7 +128,7 @@ impl MeshSpec {
 }
 
 fn check_traffic_source_count(graph: &MeshSpec) -> Checked {
-    let count = graph.parts.iter().filter(|(_, service)| service.is_traffic_source()).count();
+    let count = graph.services.iter().filter(|(_, service)| service.is_traffic_source()).count();
     let expected = "a service such as `\"users\": (rate: \"100/s\", depends_on: [\"web\"])`";
     require(count > 0, &[], "no service generates requests", expected)?;
 
@@ -145,12 +140,12 @@ fn check_traffic_source_count(graph: &MeshSpec) -> Checked {
 
 /// Returns the request types (such as `checkout`) for which some service overrides a call count.
 fn kinds_with_call_counts(graph: &MeshSpec) -> BTreeSet<&str> {
-    let overrides = graph.parts.iter().flat_map(|(_, service)| service.kinds.iter());
-    overrides.filter(|(_, kind)| !kind.times.is_empty()).map(|(name, _)| name).collect()
+    let overrides = graph.services.iter().flat_map(|(_, service)| service.kinds.iter());
+    overrides.filter(|(_, kind)| !kind.per_request.is_empty()).map(|(name, _)| name).collect()
 }
 
 /// Validates one service or traffic source. Only the first error is reported, so the order matters.
-fn check_service(graph: &MeshSpec, name: &str, service: &PartSpec) -> Checked {
+fn check_service(graph: &MeshSpec, name: &str, service: &ServiceSpec) -> Checked {
     check_service_name(name)?;
     check_capacity(service)?;
     check_request_rate(service)?;
@@ -177,29 +172,28 @@ fn check_service_name(name: &str) -> Checked {
     require(!is_address, &[], message, "another name, such as \"web\"")
 }
 
-fn check_capacity(service: &PartSpec) -> Checked {
-    check_range(&[Field("copies")], u32::from(service.copies), 1..=1_000)?;
+fn check_capacity(service: &ServiceSpec) -> Checked {
+    check_range(&[Field("replicas")], u32::from(service.replicas), 1..=1_000)?;
     check_range(&[Field("workers")], service.workers, 1..=100_000)?;
-    check_range(&[Field("queue")], service.queue, 0..=1_000_000)?;
-    check_duration(&[Field("takes")], service.takes, Span::ZERO)
+    check_range(&[Field("queue")], service.queue, 0..=1_000_000)
 }
 
-fn check_request_rate(service: &PartSpec) -> Checked {
-    let Some(rate) = service.calls else { return Ok(()) };
-    let path = [Field("calls")];
+fn check_request_rate(service: &ServiceSpec) -> Checked {
+    let Some(rate) = service.rate else { return Ok(()) };
+    let path = [Field("rate")];
     let message = "the request rate is too high";
     require(rate.gap() >= ARRIVAL_INTERVAL_MIN, &path, message, "at most \"10000/s\"")?;
 
     let message = "this service generates requests but has no dependencies";
-    require(!service.needs.is_empty(), &path, message, "a `depends_on` field")
+    require(!service.depends_on.is_empty(), &path, message, "a `depends_on` field")
 }
 
-fn check_dependencies(graph: &MeshSpec, service: &PartSpec) -> Checked {
-    check_unique_names(&service.needs)
-        .map_err(|error| error.with_path_prefix(&[Field("needs")]))?;
-    for (index, (name, dependency)) in service.needs.iter().enumerate() {
-        let path = [Field("needs"), Entry(index)];
-        if graph.parts.get(name).is_some_and(PartSpec::is_traffic_source) {
+fn check_dependencies(graph: &MeshSpec, service: &ServiceSpec) -> Checked {
+    check_unique_names(&service.depends_on)
+        .map_err(|error| error.with_path_prefix(&[Field("depends_on")]))?;
+    for (index, (name, dependency)) in service.depends_on.iter().enumerate() {
+        let path = [Field("depends_on"), Entry(index)];
+        if graph.services.get(name).is_some_and(ServiceSpec::is_traffic_source) {
             let message = format!("`{name}` generates requests, so it cannot be a dependency");
             return Err(invalid(&path, message, format_choices(&service_names(graph))));
         }
@@ -209,21 +203,25 @@ fn check_dependencies(graph: &MeshSpec, service: &PartSpec) -> Checked {
     Ok(())
 }
 
-fn check_dependency(dependency: &NeedSpec) -> Checked {
+fn check_dependency(dependency: &DependencySpec) -> Checked {
     check_duration(&[Field("timeout")], dependency.timeout, Span::millis(1))?;
-    check_range(&[Field("tries")], u32::from(dependency.tries), 1..=100)?;
-    check_duration(&[Field("wait")], dependency.wait, Span::ZERO)?;
+    check_range(&[Field("attempts")], u32::from(dependency.attempts), 1..=100)?;
+    check_duration(&[Field("retry_delay")], dependency.retry_delay, Span::ZERO)?;
     check_range(&[Field("pool")], dependency.pool, 1..=1_000_000)?;
 
-    let Some(breaker) = dependency.breaker else { return Ok(()) };
-    check_range(&[Field("breaker"), Field("failures")], u32::from(breaker.failures), 1..=1_000)?;
-    check_duration(&[Field("breaker"), Field("open")], breaker.open, Span::millis(1))
+    let Some(breaker) = dependency.circuit_breaker else { return Ok(()) };
+    check_range(
+        &[Field("circuit_breaker"), Field("failures")],
+        u32::from(breaker.failures),
+        1..=1_000,
+    )?;
+    check_duration(&[Field("circuit_breaker"), Field("open")], breaker.open, Span::millis(1))
 }
 
 /// Validates a service's request mix and its overrides for each request type.
-fn check_kinds(graph: &MeshSpec, service: &PartSpec) -> Checked {
-    let mix = &service.asks;
-    let mix_path = [Field("asks")];
+fn check_kinds(graph: &MeshSpec, service: &ServiceSpec) -> Checked {
+    let mix = &service.mix;
+    let mix_path = [Field("mix")];
     check_unique_names(mix).map_err(|error| error.with_path_prefix(&mix_path))?;
     check_unique_names(&service.kinds)
         .map_err(|error| error.with_path_prefix(&[Field("kinds")]))?;
@@ -249,78 +247,81 @@ fn check_kinds(graph: &MeshSpec, service: &PartSpec) -> Checked {
     Ok(())
 }
 
-fn check_call_counts(service: &PartSpec, overrides: &KindSpec) -> Checked {
-    for (index, (dependency, _)) in overrides.times.iter().enumerate() {
-        require_dependency(service, &[Field("times"), Entry(index)], dependency)?;
+fn check_call_counts(service: &ServiceSpec, overrides: &KindSpec) -> Checked {
+    for (index, (dependency, _)) in overrides.per_request.iter().enumerate() {
+        require_dependency(service, &[Field("per_request"), Entry(index)], dependency)?;
     }
     Ok(())
 }
 
-fn check_cache(service: &PartSpec) -> Checked {
-    let Some(cache) = service.cache() else { return Ok(()) };
+fn check_cache(service: &ServiceSpec) -> Checked {
+    let Some(cache) = service.cache.as_ref() else { return Ok(()) };
     let message = "this service has a cache but no dependency to fill it from";
-    require(!service.needs.is_empty(), &[Field("keeps")], message, "a `depends_on` field")?;
-    check_range(&[Field("keeps"), Field("keys")], cache.keys, 1..=1_000_000_000)?;
-    check_duration(&[Field("keeps"), Field("fresh")], cache.fresh, INTERVAL_MIN)
+    require(!service.depends_on.is_empty(), &[Field("cache")], message, "a `depends_on` field")?;
+    check_range(&[Field("cache"), Field("keys")], cache.keys, 1..=1_000_000_000)?;
+    check_duration(&[Field("cache"), Field("ttl")], cache.ttl, INTERVAL_MIN)
 }
 
-fn check_health_check(service: &PartSpec) -> Checked {
-    let check = &service.check;
-    if check.is_absent() {
+fn check_health_check(service: &ServiceSpec) -> Checked {
+    let Some(check) = &service.health_check else {
         let message = "operators notice an outage only through their health check";
         let expected = "`health_check: ()`";
-        return require(!service.is_operator_team(), &[Field("check")], message, expected);
+        return require(!service.is_operator_team(), &[Field("health_check")], message, expected);
+    };
+
+    for (index, name) in check.depends_on.iter().enumerate() {
+        require_dependency(
+            service,
+            &[Field("health_check"), Field("depends_on"), Item(index)],
+            name,
+        )?;
     }
 
-    for (index, name) in check.dependencies().iter().enumerate() {
-        require_dependency(service, &[Field("check"), Field("asks"), Item(index)], name)?;
-    }
-
-    let path = |field| [Field("check"), Field(field)];
+    let path = |field| [Field("health_check"), Field(field)];
     let has_process = !service.is_traffic_source() && !service.is_operator_team();
     let message = "only a service can be sent a request";
     let expected = "`sends_request` on a service that others depend on";
-    require(has_process || !check.sends_request(), &path("sends_request"), message, expected)?;
+    require(has_process || !check.sends_request, &path("sends_request"), message, expected)?;
 
-    check_duration(&path("every"), check.every, INTERVAL_MIN)?;
+    check_duration(&path("interval"), check.interval, INTERVAL_MIN)?;
     check_duration(&path("timeout"), check.timeout, Span::millis(1))?;
-    check_range(&path("misses"), u32::from(check.misses), 1..=100)
+    check_range(&path("failure_threshold"), u32::from(check.failure_threshold), 1..=100)
 }
 
 /// Validates the `guards`, `ramp`, `cold_after` and `command` settings.
-fn check_operational_settings(graph: &MeshSpec, service: &PartSpec) -> Checked {
+fn check_operational_settings(graph: &MeshSpec, service: &ServiceSpec) -> Checked {
     for (index, name) in service.guards.iter().enumerate() {
         require_service(graph, &[Field("guards"), Item(index)], name)?;
     }
-    check_duration(&[Field("ramp")], service.ramp, Span::ZERO)?;
+    check_duration(&[Field("slow_start")], service.slow_start, Span::ZERO)?;
     if let Some(range) = &service.cold_after {
         check_duration(&[Field("cold_after")], *range.0.end(), Span::ZERO)?;
     }
 
     let Some(command) = &service.command else { return Ok(()) };
-    require_service(graph, &[Field("command"), Field("stops")], &command.stops)?;
+    require_service(graph, &[Field("command"), Field("target")], &command.target)?;
     check_duration(&[Field("command"), Field("confirm")], command.confirm, Span::ZERO)
 }
 
-fn check_repairs(service: &PartSpec) -> Checked {
+fn check_repairs(service: &ServiceSpec) -> Checked {
     let Some(repairs) = &service.repairs else { return Ok(()) };
     let message = "`repairs` needs a service to monitor, or no outage is ever noticed";
-    require(!service.needs.is_empty(), &[Field("repairs")], message, "a `depends_on` field")?;
+    require(!service.depends_on.is_empty(), &[Field("repairs")], message, "a `depends_on` field")?;
 
     let path = |field| [Field("repairs"), Field(field)];
     check_duration(&path("after"), repairs.after, Span::ZERO)?;
     // Check the range of the manual repair time (`by_hand`) only if it is not the default. The
     // default is deliberately longer than any run.
-    if repairs.by_hand != RepairsSpec::default().by_hand {
-        check_duration(&path("by_hand"), *repairs.by_hand.0.end(), Span::ZERO)?;
+    if repairs.manual_repair_time != RepairsSpec::default().manual_repair_time {
+        check_duration(&path("by_hand"), *repairs.manual_repair_time.0.end(), Span::ZERO)?;
     }
 
     for (field, name) in [("watches", &repairs.watches), ("out_of_band", &repairs.out_of_band)] {
         if let Some(name) = name
-            && service.needs.get(name).is_none()
+            && service.depends_on.get(name).is_none()
         {
             let noun = "dependency of these operators";
-            return Err(unknown_name_error(&path(field), name, noun, &service.needs.names()));
+            return Err(unknown_name_error(&path(field), name, noun, &service.depends_on.names()));
         }
     }
     Ok(())
@@ -375,23 +376,23 @@ fn require_service<'a>(
     graph: &'a MeshSpec,
     path: &[PathSegment],
     name: &str,
-) -> Result<&'a PartSpec, InvalidGraph> {
-    match graph.parts.get(name) {
+) -> Result<&'a ServiceSpec, InvalidGraph> {
+    match graph.services.get(name) {
         Some(service) if !service.is_traffic_source() => Ok(service),
         _ => Err(unknown_name_error(path, name, "service", &service_names(graph))),
     }
 }
 
-fn require_dependency(service: &PartSpec, path: &[PathSegment], name: &str) -> Checked {
-    if service.needs.get(name).is_some() {
+fn require_dependency(service: &ServiceSpec, path: &[PathSegment], name: &str) -> Checked {
+    if service.depends_on.get(name).is_some() {
         return Ok(());
     }
-    Err(unknown_name_error(path, name, "dependency of this service", &service.needs.names()))
+    Err(unknown_name_error(path, name, "dependency of this service", &service.depends_on.names()))
 }
 
 /// Lists the names of all services except traffic sources.
 fn service_names(graph: &MeshSpec) -> Vec<&str> {
-    let services = graph.parts.iter().filter(|(_, service)| !service.is_traffic_source());
+    let services = graph.services.iter().filter(|(_, service)| !service.is_traffic_source());
     services.map(|(name, _)| name).collect()
 }
 
@@ -418,7 +419,7 @@ fn format_choices(names: &[&str]) -> String {
     if quoted.is_empty() { "another service".to_owned() } else { english::list(&quoted, "or") }
 }
 
-impl Named<PartSpec> {
+impl Named<ServiceSpec> {
     /// Returns the number of nodes: the total instances of all services except traffic sources.
     pub fn nodes(&self) -> u16 {
         let services = self.iter().filter(|(_, service)| !service.is_traffic_source());

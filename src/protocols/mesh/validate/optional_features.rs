@@ -13,22 +13,23 @@ use super::{
 };
 use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::mesh::config_value_types::ServiceTime;
-use crate::protocols::mesh::{NeedSpec, PartSpec};
+use crate::protocols::mesh::{DependencySpec, ServiceSpec};
 use crate::sim::{Rate, Span};
 
 /// Maximum number of instances of an autoscaled service. Each instance sends its metrics to every
 /// other, so the traffic grows quadratically.
 const AUTOSCALED_MAX: u32 = 200;
 
-pub(super) fn check(service: &PartSpec) -> Checked {
+pub(super) fn check(service: &ServiceSpec) -> Checked {
     check_service_time(service.service_time)?;
     for (index, (_, kind)) in service.kinds.iter().enumerate() {
-        check_service_time(kind.service_time)
+        kind.service_time
+            .map_or(Ok(()), check_service_time)
             .map_err(|error| error.with_path_prefix(&[Field("kinds"), Entry(index)]))?;
     }
-    for (index, (_, dependency)) in service.needs.iter().enumerate() {
+    for (index, (_, dependency)) in service.depends_on.iter().enumerate() {
         check_dependency(service, index, dependency)
-            .map_err(|error| error.with_path_prefix(&[Field("needs"), Entry(index)]))?;
+            .map_err(|error| error.with_path_prefix(&[Field("depends_on"), Entry(index)]))?;
     }
 
     check_duration(&[Field("startup")], service.startup, Span::ZERO)?;
@@ -38,7 +39,7 @@ pub(super) fn check(service: &PartSpec) -> Checked {
     reject_on_traffic_source(
         service,
         &[
-            ("service_time", service.service_time.is_some()),
+            ("service_time", matches!(service.service_time, ServiceTime::Percentiles(_))),
             ("error_rate", service.error_rate != Rate::NEVER),
             ("balancer", service.balancer != Balancer::RoundRobin),
             ("call_order", !service.call_order.is_empty()),
@@ -59,7 +60,7 @@ pub(super) fn check(service: &PartSpec) -> Checked {
 /// Fails if a service that only generates traffic sets any of `fields`. Each entry is a field name
 /// and whether it is set.
 pub(super) fn reject_on_traffic_source(
-    service: &PartSpec,
+    service: &ServiceSpec,
     fields: &[(&'static str, bool)],
 ) -> Checked {
     let Some((field, _)) = fields.iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
@@ -68,13 +69,18 @@ pub(super) fn reject_on_traffic_source(
     require(!service.is_traffic_source(), &[Field(field)], message, expected)
 }
 
-fn check_service_time(time: Option<ServiceTime>) -> Checked {
-    let Some(ServiceTime::Percentiles(time)) = time else { return Ok(()) };
+fn check_service_time(time: ServiceTime) -> Checked {
+    let time = match time {
+        ServiceTime::Mean(mean) => {
+            return check_duration(&[Field("service_time")], mean, Span::ZERO);
+        }
+        ServiceTime::Percentiles(time) => time,
+    };
     check_duration(&[Field("service_time"), Field("p50")], time.p50, Span::micros(1))?;
     check_duration(&[Field("service_time"), Field("p99")], time.p99, time.p50)
 }
 
-fn check_dependency(service: &PartSpec, index: usize, dependency: &NeedSpec) -> Checked {
+fn check_dependency(service: &ServiceSpec, index: usize, dependency: &DependencySpec) -> Checked {
     check_dependency_limits(dependency)?;
     reject_on_traffic_source(
         service,
@@ -106,7 +112,7 @@ fn check_dependency(service: &PartSpec, index: usize, dependency: &NeedSpec) -> 
     require(!has_fallback_loop(service, index), &[Field("fallback")], message, expected)
 }
 
-fn check_dependency_limits(dependency: &NeedSpec) -> Checked {
+fn check_dependency_limits(dependency: &DependencySpec) -> Checked {
     for (field, duration, min) in [
         ("pool_timeout", dependency.pool_timeout, Span::ZERO),
         ("deadline", dependency.deadline, Span::millis(1)),
@@ -126,13 +132,13 @@ fn check_dependency_limits(dependency: &NeedSpec) -> Checked {
 
 /// Returns whether the chain of fallbacks from a dependency is longer than the list of
 /// dependencies, which means that it loops.
-fn has_fallback_loop(service: &PartSpec, dependency: usize) -> bool {
+fn has_fallback_loop(service: &ServiceSpec, dependency: usize) -> bool {
     let mut chain = iter::successors(Some(dependency), |&failed| service.fallback_of(failed));
-    chain.nth(service.needs.len()).is_some()
+    chain.nth(service.depends_on.len()).is_some()
 }
 
 /// If a service has a call order, checks that it lists every dependency that a request can call.
-fn check_call_order(service: &PartSpec) -> Checked {
+fn check_call_order(service: &ServiceSpec) -> Checked {
     if service.call_order.is_empty() {
         return Ok(());
     }
@@ -140,10 +146,11 @@ fn check_call_order(service: &PartSpec) -> Checked {
         require_dependency(service, &[Field("call_order"), Item(index)], name)?;
     }
 
-    for (name, dependency) in service.needs.iter() {
+    for (name, dependency) in service.depends_on.iter() {
         // A dependency is called if the default request type or any named type calls it.
-        let mut overrides = service.kinds.iter().filter_map(|(_, kind)| kind.times.get(name));
-        let is_called = !dependency.times.is_never() || overrides.any(|times| !times.is_never());
+        let mut overrides = service.kinds.iter().filter_map(|(_, kind)| kind.per_request.get(name));
+        let is_called =
+            !dependency.per_request.is_never() || overrides.any(|times| !times.is_never());
         let is_listed = service.call_order.iter().any(|step| step == name);
         if is_called && !is_listed {
             return Err(invalid(
@@ -156,7 +163,7 @@ fn check_call_order(service: &PartSpec) -> Checked {
     Ok(())
 }
 
-fn check_liveness(service: &PartSpec) -> Checked {
+fn check_liveness(service: &ServiceSpec) -> Checked {
     let Some(probe) = &service.liveness else { return Ok(()) };
     let path = |field| [Field("liveness"), Field(field)];
     let message = "operators have no process to restart";
@@ -170,13 +177,13 @@ fn check_liveness(service: &PartSpec) -> Checked {
     check_range(&path("failure_threshold"), probe.failure_threshold.into(), 1..=100)
 }
 
-fn check_message_queue(service: &PartSpec) -> Checked {
+fn check_message_queue(service: &ServiceSpec) -> Checked {
     let Some(queue) = &service.message_queue else { return Ok(()) };
     let queue_path = [Field("message_queue")];
     let message = "this message queue has no consumer";
-    require(!service.needs.is_empty(), &queue_path, message, "a `depends_on` field")?;
+    require(!service.depends_on.is_empty(), &queue_path, message, "a `depends_on` field")?;
 
-    let is_only_a_queue = service.cache().is_none() && service.autoscale.is_none();
+    let is_only_a_queue = service.cache.is_none() && service.autoscale.is_none();
     let message = "a message queue can neither cache nor be autoscaled";
     require(is_only_a_queue, &queue_path, message, "`cache` and `autoscale` on its consumers")?;
 
@@ -190,11 +197,11 @@ fn check_message_queue(service: &PartSpec) -> Checked {
     check_range(&path("max_deliveries"), queue.max_deliveries.unwrap_or(1).into(), 1..=1_000)
 }
 
-fn check_autoscale(service: &PartSpec) -> Checked {
+fn check_autoscale(service: &ServiceSpec) -> Checked {
     let Some(scale) = &service.autoscale else { return Ok(()) };
     let path = |field| [Field("autoscale"), Field(field)];
-    let min_instances = u32::from(service.copies);
-    check_range(&[Field("copies")], min_instances, 1..=AUTOSCALED_MAX)?;
+    let min_instances = u32::from(service.replicas);
+    check_range(&[Field("replicas")], min_instances, 1..=AUTOSCALED_MAX)?;
     check_range(&path("max_replicas"), scale.max_replicas.into(), min_instances..=AUTOSCALED_MAX)?;
 
     let message = "no number of instances reaches a utilisation of 0";

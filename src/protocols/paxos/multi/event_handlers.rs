@@ -4,7 +4,7 @@
 //! `decide` only record in the trace what the node did and why.
 //!
 //! The leader runs phase 1 once, for all slots of the log, and then phase 2 for each slot. As an
-//! acceptor, this node answers `Prepare` with `Promise`, and `Accept` with `Accepted`, unless it
+//! acceptor, this node answers `Prepare` with `VotingState`, and `Accept` with `Accepted`, unless it
 //! has promised a higher ballot. The proposer's handlers are in `leader.rs`, and the learner's in
 //! `learner.rs`.
 
@@ -28,7 +28,7 @@ pub(super) struct Step<'a> {
     /// Whether the promised ballot has changed since the last disk write.
     promise_unsaved: bool,
     /// Entries accepted or learnt since the last disk write.
-    unsaved: SmallVec<[(u64, Entry); 1]>,
+    unsaved: SmallVec<(u64, Entry), 1>,
 }
 
 impl<'a> Step<'a> {
@@ -93,7 +93,7 @@ impl<'a> Step<'a> {
     /// durable (§2.5). Does nothing if `sync_first` is off, in which case a crash may lose
     /// acknowledged state.
     pub fn save_before_sending(&mut self) {
-        if self.paxos.spec.sync_first {
+        if self.paxos.spec.fsync_before_acknowledging {
             self.save();
         }
     }
@@ -109,7 +109,7 @@ impl<'a> Step<'a> {
 
         let is_leader = self.state.role == Role::Leader;
         let ballot = self.state.ballot;
-        let proposed_slots: SmallVec<[u64; 1]> = entries
+        let proposed_slots: SmallVec<u64, 1> = entries
             .iter()
             .filter(|(_, entry)| is_leader && entry.ballot == ballot)
             .map(|(slot, _)| *slot)
@@ -118,7 +118,7 @@ impl<'a> Step<'a> {
         let delta = Delta { promised: self.state.promised, decided: self.state.decided, entries };
         let write_id = self.out.save(delta);
         for slot in proposed_slots {
-            self.state.own.push_back(SelfAcceptance { ticket: write_id, ballot, slot });
+            self.state.self_acceptances.push_back(SelfAcceptance { write_id, ballot, slot });
         }
     }
 

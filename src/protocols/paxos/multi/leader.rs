@@ -77,7 +77,7 @@ impl Step<'_> {
         self.out.arm(Timer::Election, self.paxos.spec.election_timeout.0.clone());
     }
 
-    /// Handles a `Promise` (phase 1b) and the accepted entries that it reports.
+    /// Handles a `VotingState` (phase 1b) and the accepted entries that it reports.
     pub(super) fn on_promise(
         &mut self,
         from: u16,
@@ -170,7 +170,7 @@ impl Step<'_> {
         let is_preempted_candidate =
             self.is_preempted_by(ballot) && self.state.role != Role::Leader;
         self.step_down_if_preempted(ballot);
-        if is_preempted_candidate && !self.paxos.spec.back_off {
+        if is_preempted_candidate && !self.paxos.spec.proposer_backoff {
             self.start_election();
         }
     }
@@ -229,7 +229,7 @@ impl Step<'_> {
     /// waiting for the write.
     fn persist_proposals(&mut self) {
         self.save();
-        if !self.paxos.spec.sync_first {
+        if !self.paxos.spec.fsync_before_acknowledging {
             self.on_saved(ALL_WRITES);
         }
     }
@@ -286,7 +286,7 @@ impl Step<'_> {
         self.resend_overdue_proposals();
         // Any proposal that is still open at the next heartbeat will be overdue.
         for proposal in self.state.open.values_mut() {
-            proposal.old = true;
+            proposal.is_due_for_resend = true;
         }
     }
 
@@ -294,7 +294,7 @@ impl Step<'_> {
     /// chosen, to the nodes that have not accepted them.
     fn resend_overdue_proposals(&mut self) {
         let ballot = self.state.ballot;
-        let overdue = self.state.open.iter().filter(|(_, proposal)| proposal.old);
+        let overdue = self.state.open.iter().filter(|(_, proposal)| proposal.is_due_for_resend);
         for (&slot, proposal) in overdue.take(RESENT_MAX) {
             let Some(&Entry { command, .. }) = self.state.log.get(&slot) else { continue };
             for node in 1..=self.paxos.nodes {
@@ -330,7 +330,7 @@ impl Step<'_> {
 
         let slot = self.state.next;
         self.state.next += 1;
-        let command = Command { call, op, once: deduplicates };
+        let command = Command { call, op, is_idempotent: deduplicates };
         self.out.react(append_reaction(command, slot, |slot| self.state.log.get(&slot)?.command));
         self.propose(slot, Some(command));
         self.persist_proposals();

@@ -59,8 +59,6 @@ use serde::{Deserialize, Serialize};
 pub use state::{Delta, Log, Open, SelfAcceptance, Stable, State};
 
 use super::Quorums;
-#[doc(hidden)]
-pub use crate::compat::types::protocols_paxos_multi::*;
 use crate::protocols::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 use crate::sim::{
     Address, ByzantineSigner, Enumerable, Event, Flip, MessageSummary, NodeStatus, Outbox,
@@ -74,7 +72,7 @@ pub const OPEN_MAX: u64 = 1_024;
 /// Byzantine node cannot exhaust its memory. The limit exceeds `OPEN_MAX` so that a lagging
 /// acceptor can still take part.
 pub const AHEAD_MAX: u64 = 8 * OPEN_MAX;
-/// Maximum number of decided log entries that an acceptor includes in a `Promise`. A proposer that
+/// Maximum number of decided log entries that an acceptor includes in a `VotingState`. A proposer that
 /// is further behind must catch up before it receives a promise.
 pub const ENTRIES_MAX: u64 = 2 * OPEN_MAX;
 /// Maximum number of log entries in one catch-up response (`Teach`), so that catch-up does not
@@ -102,45 +100,45 @@ pub struct MultiPaxosSpec {
     pub disjoint_quorums: bool,
     /// Whether a preempted proposer waits for an election timeout before retrying (§2.4). Otherwise
     /// two proposers may livelock.
-    #[serde(alias = "proposer_backoff")]
-    pub back_off: bool,
+    #[serde(alias = "back_off")]
+    pub proposer_backoff: bool,
     /// Whether retried requests are deduplicated.
     pub idempotency: bool,
     /// Whether promises and acceptances are fsynced before they are sent (§2.5). Otherwise a crash
     /// can lose them.
-    #[serde(alias = "fsync_before_acknowledging")]
-    pub sync_first: bool,
+    #[serde(alias = "sync_first")]
+    pub fsync_before_acknowledging: bool,
 }
 
 /// Catalogue entry for Multi-Paxos: its description, fault tolerance and checked properties.
 pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "multi-paxos",
-    also: &[],
+    aliases: &[],
     title: "a replicated log with one Paxos instance per slot and a stable leader",
-    bears: "crashes and restarts with the disk intact, omissions, delays, duplicated messages and \
+    tolerates: "crashes and restarts with the disk intact, omissions, delays, duplicated messages and \
             partitions, as long as a majority is up and connected",
-    breaks: "an acceptor that denies or loses what it accepted can let a second value be chosen in \
+    fails_under: "an acceptor that denies or loses what it accepted can let a second value be chosen in \
              a slot; there is no progress without a majority, or while the leader can send but not \
              receive",
-    ordinary: "Every node starts as a follower. The first whose election timer expires sends \
+    introduction: "Every node starts as a follower. The first whose election timer expires sends \
                Prepare, and becomes leader with promises from a quorum.",
-    words: Terminology {
+    terminology: Terminology {
         epoch: "ballot",
         length: "log",
         decided: "decided",
-        settles: "learns that slot # is decided",
+        decided_phrase: "learns that slot # is decided",
         votes: ["promises", "promised"],
         ..Terminology::NONE
     },
     source: "Lamport, Paxos Made Simple, 2001, section 3",
     nodes: 1..=1_000,
-    lies: [
+    byzantine_behaviours: [
         "commands that no client sent",
         "commands that no client sent",
         "as acceptor, that it accepted nothing; it also promises and accepts ballots that it \
          should reject",
     ],
-    judged: &[
+    properties: &[
         "false suspicion",
         "two leaders",
         "no leader",
@@ -193,9 +191,9 @@ impl Default for MultiPaxosSpec {
             prepare_quorum: None,
             accept_quorum: None,
             disjoint_quorums: false,
-            back_off: true,
+            proposer_backoff: true,
             idempotency: true,
-            sync_first: true,
+            fsync_before_acknowledging: true,
         }
     }
 }
@@ -267,8 +265,8 @@ impl Protocol for MultiPaxos {
     }
 
     /// Returns whether a node may send messages before its preceding disk writes are durable.
-    fn speaks_first(&self) -> bool {
-        !self.spec.sync_first
+    fn sends_before_fsync(&self) -> bool {
+        !self.spec.fsync_before_acknowledging
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
@@ -297,9 +295,9 @@ impl Protocol for MultiPaxos {
     fn switches(&mut self) -> Vec<(&'static str, &mut bool)> {
         let spec = &mut self.spec;
         vec![
-            ("back_off", &mut spec.back_off),
+            ("back_off", &mut spec.proposer_backoff),
             ("idempotency", &mut spec.idempotency),
-            ("sync_first", &mut spec.sync_first),
+            ("sync_first", &mut spec.fsync_before_acknowledging),
         ]
     }
 

@@ -40,7 +40,7 @@ pub struct Delta {
     /// The slot up to which all entries are known to be decided.
     pub decided: u64,
     /// Entries that were accepted or learnt to be chosen.
-    pub entries: SmallVec<[(u64, Entry); 1]>,
+    pub entries: SmallVec<(u64, Entry), 1>,
 }
 
 impl Delta {
@@ -61,7 +61,7 @@ pub struct Open {
     pub accepted: Voters,
     /// Whether the leader has sent a heartbeat since it sent this proposal. If the proposal is
     /// still not chosen at the next heartbeat, it is presumed lost and retransmitted.
-    pub old: bool,
+    pub is_due_for_resend: bool,
 }
 
 /// The leader's acceptance of its own proposal. It counts towards the quorum only once it is
@@ -69,7 +69,7 @@ pub struct Open {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct SelfAcceptance {
     /// The disk write that makes the acceptance durable.
-    pub ticket: WriteId,
+    pub write_id: WriteId,
     pub ballot: Ballot,
     pub slot: u64,
 }
@@ -104,7 +104,7 @@ pub struct State {
 
     // Proposer state, used as candidate and as leader.
     /// The highest ballot seen.
-    pub heard: Ballot,
+    pub highest_ballot: Ballot,
     /// This node's ballot as candidate or leader.
     pub ballot: Ballot,
     /// The acceptors that have promised `ballot`.
@@ -116,7 +116,7 @@ pub struct State {
     /// Proposals that are not yet chosen, by slot.
     pub open: BTreeMap<u64, Open>,
     /// The leader's acceptances of its own proposals that are still waiting for their disk writes.
-    pub own: VecDeque<SelfAcceptance>,
+    pub self_acceptances: VecDeque<SelfAcceptance>,
 }
 
 impl State {
@@ -132,13 +132,13 @@ impl State {
             role: Role::Follower,
             leader: None,
             suspected: BTreeSet::new(),
-            heard: stable.promised,
+            highest_ballot: stable.promised,
             ballot: Ballot::NONE,
             promises: Voters::default(),
             reported: BTreeMap::new(),
             next: 1,
             open: BTreeMap::new(),
-            own: VecDeque::new(),
+            self_acceptances: VecDeque::new(),
         };
         while state.decided < stable.decided {
             if state.apply_next().is_none() {
@@ -174,12 +174,12 @@ impl State {
 
     /// Raises the highest ballot seen, if `ballot` is higher.
     pub(super) fn observe_ballot(&mut self, ballot: Ballot) {
-        self.heard = self.heard.max(ballot);
+        self.highest_ballot = self.highest_ballot.max(ballot);
     }
 
     /// Returns this node's lowest ballot above all that it has seen, unless ballots are exhausted.
     pub(super) fn next_ballot(&self, nodes: u16) -> Option<Ballot> {
-        self.heard.max(self.promised).next(self.me, nodes)
+        self.highest_ballot.max(self.promised).next(self.me, nodes)
     }
 
     /// Returns the first invariant that this state violates.
@@ -214,6 +214,6 @@ impl State {
     /// Removes and returns the oldest of the leader's own acceptances that waits for the disk,
     /// provided that the writes up to `saved` have made it durable.
     pub(super) fn pop_durable_acceptance(&mut self, saved: WriteId) -> Option<SelfAcceptance> {
-        self.own.pop_front_if(|pending| pending.ticket <= saved)
+        self.self_acceptances.pop_front_if(|pending| pending.write_id <= saved)
     }
 }

@@ -75,7 +75,7 @@ fn call(serial: u32) -> CallId {
 #[expect(clippy::unnecessary_wraps, reason = "what an entry holds")]
 fn command(serial: u32) -> Option<Command> {
     let op = Op::Write { key: 1, value: u64::from(serial) };
-    Some(Command { call: call(serial), op, once: true })
+    Some(Command { call: call(serial), op, is_idempotent: true })
 }
 
 fn entry(ballot: u64, serial: u32) -> Entry {

@@ -88,7 +88,7 @@ impl Step<'_> {
     /// is durable (§2.5). With `sync_first` off this does nothing, and a crash can lose a promise
     /// or acceptance that was already sent.
     fn save_before_sending(&mut self) {
-        if self.paxos.spec.sync_first {
+        if self.paxos.spec.fsync_before_acknowledging {
             self.save();
         }
     }
@@ -231,7 +231,7 @@ impl Step<'_> {
         self.on_promise(self.state.me, ballot, self.state.accepted);
     }
 
-    /// Handles a `Promise` (phase 1b).
+    /// Handles a `VotingState` (phase 1b).
     fn on_promise(&mut self, from: u16, ballot: Ballot, accepted: Option<Proposal>) {
         let quorum = self.paxos.quorums().prepare;
         let Some(round) = self.state.round.as_mut().filter(|round| round.ballot == ballot) else {
@@ -355,7 +355,7 @@ impl Step<'_> {
         self.state.round = Some(Round { ballot: proposal.ballot, phase });
 
         let is_durable = write_id == WriteId::default();
-        if is_durable || !self.paxos.spec.sync_first {
+        if is_durable || !self.paxos.spec.fsync_before_acknowledging {
             self.on_accepted(self.state.me, proposal);
         }
     }
@@ -382,7 +382,7 @@ impl Step<'_> {
             self.out.decide(DecisionKind::Preempted(Address::Node(rival)));
         }
         self.end_round();
-        if !self.paxos.spec.back_off {
+        if !self.paxos.spec.proposer_backoff {
             return self.begin_round();
         }
         self.out.arm(Timer::BackOff, self.paxos.backoff_range(self.state.failures));

@@ -103,12 +103,12 @@ pub static PREPARE: MessageKind =
     MessageKind {
         name: "Prepare", glyph: '◇', nature: MessageClass::Control, fields: &["ballot"]
     };
-/// A `Promise` from an acceptor that has accepted nothing.
+/// A `VotingState` from an acceptor that has accepted nothing.
 pub static PROMISE: MessageKind =
     MessageKind {
         name: "Promise", glyph: '◆', nature: MessageClass::Control, fields: &["ballot"]
     };
-/// A `Promise` that reports an accepted proposal, which constrains the
+/// A `VotingState` that reports an accepted proposal, which constrains the
 /// proposer's value.
 pub static PROMISE_BOUND: MessageKind = MessageKind {
     name: "Promise",

@@ -52,7 +52,7 @@ pub const PATIENCE_DOUBLINGS_MAX: u8 = 2;
 #[serde(default, deny_unknown_fields)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch that users set by name")]
 pub struct PaxosSpec {
-    /// How long a proposer waits for a quorum before retrying with a higher ballot. If `back_off`
+    /// How long a proposer waits for a quorum before retrying with a higher ballot. If `proposer_backoff`
     /// is set, this timeout doubles after each failed round, at most twice.
     pub timeout: SpanRange,
     /// The backoff before a preempted proposer retries. It doubles with each consecutive failure.
@@ -65,46 +65,46 @@ pub struct PaxosSpec {
     pub disjoint_quorums: bool,
     /// Whether a preempted proposer backs off before retrying (§2.4). Otherwise two proposers may
     /// livelock.
-    #[serde(alias = "proposer_backoff")]
-    pub back_off: bool,
+    #[serde(alias = "back_off")]
+    pub proposer_backoff: bool,
     /// Whether a learner requires a quorum of acceptances to consider a value chosen (§2.3).
     /// Otherwise it trusts the first acceptance.
     pub learn_by_quorum: bool,
     /// Whether promises and acceptances are fsynced before they are sent (§2.5). Otherwise a crash
     /// can lose them.
-    #[serde(alias = "fsync_before_acknowledging")]
-    pub sync_first: bool,
+    #[serde(alias = "sync_first")]
+    pub fsync_before_acknowledging: bool,
 }
 
 /// Catalogue entry for single-decree Paxos: its description, fault tolerance and checked
 /// properties.
 pub static ENTRY: Entry = Entry {
     name: "paxos",
-    also: &["single-decree-paxos"],
+    aliases: &["single-decree-paxos"],
     title: "consensus on a single value, chosen by a quorum of acceptors",
-    bears: "crashes and restarts with the disk intact, omissions, delays, duplicated messages and \
+    tolerates: "crashes and restarts with the disk intact, omissions, delays, duplicated messages and \
             partitions, as long as a majority is up and connected",
-    breaks: "an acceptor that denies or loses what it accepted can let a second value be chosen; \
+    fails_under: "an acceptor that denies or loses what it accepted can let a second value be chosen; \
              duelling proposers without backoff may never decide",
-    ordinary: "A proposer collects promises, then asks the acceptors to accept its value. A value \
+    introduction: "A proposer collects promises, then asks the acceptors to accept its value. A value \
                that a quorum has accepted is chosen permanently.",
-    words: Terminology {
+    terminology: Terminology {
         epoch: "ballot",
         length: "accepted",
         decided: "chosen",
-        settles: "learns the chosen value",
+        decided_phrase: "learns the chosen value",
         card: "accepted",
         votes: ["promises", "promised"],
         ..Terminology::NONE
     },
     source: "Lamport, Paxos Made Simple, 2001",
     nodes: 1..=1_000,
-    lies: [
+    byzantine_behaviours: [
         "a value that was never proposed",
         "a value that was never proposed",
         "as acceptor, that it accepted nothing; it also promises ballots that it should reject",
     ],
-    judged: &[
+    properties: &[
         "agreement",
         "validity",
         "linearizable",
@@ -141,9 +141,9 @@ impl Default for PaxosSpec {
             prepare_quorum: None,
             accept_quorum: None,
             disjoint_quorums: false,
-            back_off: true,
+            proposer_backoff: true,
             learn_by_quorum: true,
-            sync_first: true,
+            fsync_before_acknowledging: true,
         }
     }
 }
@@ -184,7 +184,8 @@ impl Paxos {
     /// Returns the range of time that a proposer waits for a quorum after `failures` consecutive
     /// failed rounds.
     fn quorum_timeout(&self, failures: u8) -> RangeInclusive<Span> {
-        let doublings = if self.spec.back_off { failures.min(PATIENCE_DOUBLINGS_MAX) } else { 0 };
+        let doublings =
+            if self.spec.proposer_backoff { failures.min(PATIENCE_DOUBLINGS_MAX) } else { 0 };
         exponential_range(&self.spec.timeout, doublings)
     }
 }
@@ -237,8 +238,8 @@ impl Protocol for Paxos {
     }
 
     /// Returns whether a node may send messages before its preceding disk writes are durable.
-    fn speaks_first(&self) -> bool {
-        !self.spec.sync_first
+    fn sends_before_fsync(&self) -> bool {
+        !self.spec.fsync_before_acknowledging
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
@@ -267,9 +268,9 @@ impl Protocol for Paxos {
     fn switches(&mut self) -> Vec<(&'static str, &mut bool)> {
         let spec = &mut self.spec;
         vec![
-            ("back_off", &mut spec.back_off),
+            ("back_off", &mut spec.proposer_backoff),
             ("learn_by_quorum", &mut spec.learn_by_quorum),
-            ("sync_first", &mut spec.sync_first),
+            ("sync_first", &mut spec.fsync_before_acknowledging),
         ]
     }
 

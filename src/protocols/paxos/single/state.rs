@@ -76,7 +76,7 @@ pub struct State {
 
     // Proposer state.
     /// Highest ballot seen.
-    pub heard: Ballot,
+    pub highest_ballot: Ballot,
     /// The round in progress, if any.
     pub round: Option<Round>,
     /// Whether the proposer is backing off before a retry.
@@ -101,7 +101,7 @@ impl State {
             me,
             promised: stable.promised,
             accepted: stable.accepted,
-            heard: stable.promised,
+            highest_ballot: stable.promised,
             round: None,
             backing_off: false,
             failures: 0,
@@ -112,12 +112,12 @@ impl State {
 
     /// Raises the highest ballot seen, if `ballot` is higher.
     pub(super) fn observe_ballot(&mut self, ballot: Ballot) {
-        self.heard = self.heard.max(ballot);
+        self.highest_ballot = self.highest_ballot.max(ballot);
     }
 
     /// Returns this node's lowest ballot above all that it has seen, unless ballots are exhausted.
     pub(super) fn next_ballot(&self, nodes: u16) -> Option<Ballot> {
-        self.heard.max(self.promised).next(self.me, nodes)
+        self.highest_ballot.max(self.promised).next(self.me, nodes)
     }
 
     /// Returns the first invariant that this state violates.

@@ -121,7 +121,8 @@ fn promise_is_persisted_before_sending_and_a_repeat_needs_no_write() {
     node.deliver(2, prepare(2));
     assert_eq!(node.saves_and_promises(), ["promise"]);
 
-    let mut hasty = Node::start(3, PaxosSpec { sync_first: false, ..PaxosSpec::default() });
+    let mut hasty =
+        Node::start(3, PaxosSpec { fsync_before_acknowledging: false, ..PaxosSpec::default() });
     hasty.deliver(2, prepare(2));
     assert_eq!(hasty.saves_and_promises(), ["promise", "save"]);
 }
@@ -178,7 +179,7 @@ fn back_off_grows_and_ends_and_can_be_switched_off() {
     assert!(longest.is_sorted());
     assert_eq!(longest[0], 40_000);
     assert_eq!(longest[9], 40_000 << DOUBLINGS_MAX);
-    node.paxos.spec.back_off = false;
+    node.paxos.spec.proposer_backoff = false;
     node.deliver(3, prepare(999));
     assert_eq!(node.state.round.as_ref().map(|round| round.ballot), Some(Ballot(1000)));
 }
@@ -222,7 +223,7 @@ fn each_lie_kind_forges_a_message() {
     assert_eq!(byzantine::forge(&refusal, LieKind::Denial), Some(free));
     assert_eq!(byzantine::forge(&free, LieKind::Denial), None);
     let accepted = Message::Accepted(proposal(2, 2));
-    for lie_kind in [LieKind::Value, LieKind::Contrary] {
+    for lie_kind in [LieKind::Value, LieKind::Opposite] {
         let Some(Message::Accepted(lied)) = byzantine::forge(&accepted, lie_kind) else {
             panic!("a lie")
         };

@@ -19,7 +19,7 @@ impl Node {
 
     /// Returns what the replica signs for a checkpoint of its current state.
     fn mark(&self) -> CheckpointStatement {
-        Checkpoint::of(self.state.executed, &self.state.store).mark
+        Checkpoint::of(self.state.executed, &self.state.store).statement
     }
 }
 
@@ -48,9 +48,9 @@ fn both_signed_checkpoints_survive_a_crash() {
     assert_eq!(node.state.executed, 0, "neither is known to be stable");
     for mark in [first, second] {
         node.stabilise(mark);
-        assert_eq!((node.mark(), node.disk.checkpoint.mark), (mark, mark));
+        assert_eq!((node.mark(), node.disk.checkpoint.statement), (mark, mark));
     }
-    assert!(node.disk.kept.is_empty());
+    assert!(node.disk.slots.is_empty());
 }
 
 #[test]
@@ -85,7 +85,10 @@ fn checkpoint_rebuilt_from_uncommitted_requests_is_discarded() {
     (1..=4).for_each(|seq| node.deliver(1, Message::PrePrepare(order(0, seq, seq as u32))));
     node.restart();
     node.stabilise(CheckpointStatement { seq: 4, digest: 9 });
-    assert_eq!((node.state.low(), node.state.executed, node.state.diverged), (4, 0, false));
+    assert_eq!(
+        (node.state.low_watermark(), node.state.executed, node.state.diverged),
+        (4, 0, false)
+    );
     assert!(node.state.checkpoints.is_empty());
 }
 
@@ -96,7 +99,7 @@ fn restarted_primary_orders_a_request_that_the_view_change_dropped() {
     node.deliver(2, new_view(1, [1, 3, 4].map(|by| change(by, 1, vec![])).to_vec()));
     // The crash loses the new primary's own pre-prepares.
     for seq in 1..=2 {
-        node.disk.kept[&seq].order = Some(order(0, seq, seq as u32));
+        node.disk.slots[&seq].order = Some(order(0, seq, seq as u32));
     }
     node.restart();
     node.deliver(3, Message::Request(request(2)));

@@ -109,7 +109,7 @@ impl DirectedRun<'_> {
     /// if either of the two timers fires.
     fn time_out_client(&mut self, client: Address) -> Result<(), Miss> {
         // Only the timers' names matter, so any serial number will do.
-        let attempt_timeout = ClientTimer::Patience { serial: 0 };
+        let attempt_timeout = ClientTimer::AttemptTimeout { serial: 0 };
         let backoff = ClientTimer::Retry { serial: 0 };
         let timed_out = self.fire_at_client(client, attempt_timeout.name());
         let retried = self.fire_at_client(client, backoff.name());
@@ -175,7 +175,7 @@ impl DirectedRun<'_> {
             self.sink,
             None,
             because,
-            EventKind::Pulled { fault, lever: location.into() },
+            EventKind::PrimitiveApplied { fault, primitive: location.into() },
         )
     }
 

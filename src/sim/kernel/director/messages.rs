@@ -198,7 +198,10 @@ impl DirectedRun<'_> {
     fn announce_on_link(&mut self, fault: FaultId, from: Address, to: Address) -> EventId {
         let from = NodeSelector::Only(vec![from]);
         let to = NodeSelector::Only(vec![to]);
-        self.announce(fault, FaultPrimitive::Link { from, to, fate: LinkImpairment::default() })
+        self.announce(
+            fault,
+            FaultPrimitive::Link { from, to, impairment: LinkImpairment::default() },
+        )
     }
 
     /// Delivers a message, then crashes the receiver if that completes a `crash ... after` rule.

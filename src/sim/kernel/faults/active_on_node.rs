@@ -150,8 +150,8 @@ impl ActiveByzantineFault {
     pub fn alters_messages_to(&self, receiver: Address) -> bool {
         match &self.behavior {
             // `Tell` forges messages. Without a target, it forges those to everyone.
-            Lie::Tell { to: None, .. } => true,
-            Lie::Tell { to: Some(target), .. } => target.members().contains(&receiver),
+            Lie::Forge { to: None, .. } => true,
+            Lie::Forge { to: Some(target), .. } => target.members().contains(&receiver),
             _ => false,
         }
     }
@@ -199,17 +199,17 @@ impl ActiveFaults {
     /// applies them itself.
     pub fn add(&mut self, fault: FaultId, applied: EventId, primitive: &FaultPrimitive) {
         match *primitive {
-            FaultPrimitive::Turn { ref switch, on, .. } => {
+            FaultPrimitive::OverrideSwitch { ref switch, on, .. } => {
                 let switch = switch.clone();
                 self.switch_overrides.push(SwitchOverride { fault, applied, switch, on });
             }
-            FaultPrimitive::Omit { way, rate, .. } => {
-                self.omissions.push(Omission { fault, applied, direction: way, rate });
+            FaultPrimitive::Omit { direction, rate, .. } => {
+                self.omissions.push(Omission { fault, applied, direction, rate });
             }
-            FaultPrimitive::Disk { mood: durability, .. } => {
+            FaultPrimitive::Disk { durability, .. } => {
                 self.durability_faults.push(ActiveDurabilityFault { fault, applied, durability });
             }
-            FaultPrimitive::Write { trouble, .. } => {
+            FaultPrimitive::Write { fault: trouble, .. } => {
                 self.write_faults.push(ActiveWriteFault { fault, applied, kind: trouble });
             }
             FaultPrimitive::Clock { drift_ppm: ppm, .. } => {
@@ -226,8 +226,8 @@ impl ActiveFaults {
                     .retain(|old| old.fault != fault || drops(old.delay) != drops(delay));
                 self.gray_faults.push(ActiveGrayFault { fault, applied, rate, delay });
             }
-            FaultPrimitive::Reject { rate, how, .. } => {
-                self.rejections.push(ActiveRejection { fault, applied, rate, kind: how });
+            FaultPrimitive::Reject { rate, rejection, .. } => {
+                self.rejections.push(ActiveRejection { fault, applied, rate, kind: rejection });
             }
             FaultPrimitive::Content { keys, content, .. } => {
                 let cache = GrayReadState::default();

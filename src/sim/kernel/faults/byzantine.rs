@@ -95,7 +95,7 @@ impl Kernel {
             return;
         }
         // Only `Tell` forges messages, so the kind is a placeholder for the other behaviors.
-        let lie_kind = if let Lie::Tell { says, .. } = lie { *says } else { LieKind::Contrary };
+        let lie_kind = if let Lie::Forge { kind, .. } = lie { *kind } else { LieKind::Opposite };
         let signer = ByzantineSigner::new(who, lie_kind, colluders.to_vec());
         let active = ActiveByzantineFault { fault, applied, behavior: lie.clone(), signer };
         self.nodes[who.index()].faults.byzantine_faults.push(active);
@@ -206,7 +206,7 @@ impl Kernel {
         let state = self.nodes[instance.public_address.index()].process_state;
         if state != old.process_state {
             let because = || Causes::from_slice(&[CausalParent::Of(healed)]);
-            self.emit(sink, Some(instance.public_address), because, EventKind::Life(state));
+            self.emit(sink, Some(instance.public_address), because, EventKind::StateChanged(state));
         }
     }
 
@@ -308,7 +308,7 @@ impl Kernel {
             (LieKind::Denial, Outcome::Read(Some(_))) => {
                 (Outcome::Read(None), Some(active.applied))
             }
-            (LieKind::Contrary | LieKind::Value, Outcome::Read(value)) => {
+            (LieKind::Opposite | LieKind::Value, Outcome::Read(value)) => {
                 (Outcome::Read(Some(value.unwrap_or(0) + FORGED_OFFSET)), Some(active.applied))
             }
             (_, other) => (other, None),

@@ -77,7 +77,7 @@ impl Kernel {
             return; // there was nothing to flip
         }
         let because = || Causes::from_slice(&[CausalParent::Of(applied)]);
-        let id = self.emit(sink, Some(who), because, EventKind::Corrupted { spot: site });
+        let id = self.emit(sink, Some(who), because, EventKind::Corrupted { site });
         self.plan_search(who, id);
         let node = &mut self.nodes[who.index()];
         // `state_corrupted_by` tracks damage in memory, and `corrupted_by` damage on disk.

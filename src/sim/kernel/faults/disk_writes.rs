@@ -113,7 +113,7 @@ impl Kernel {
     pub(crate) fn set_watchdog(&mut self, me: Address, write_id: WriteId) {
         if self.safeguards.watchdog {
             let incarnation = self.nodes[me.index()].incarnation;
-            let pending = PendingEvent::Watchdog { node: me, ticket: write_id, incarnation };
+            let pending = PendingEvent::Watchdog { node: me, write_id, incarnation };
             self.queue.push(self.now + PATIENCE, pending);
         }
     }

@@ -198,12 +198,13 @@ impl Kernel {
         primitive: &FaultPrimitive,
         sink: &mut TraceSink,
     ) {
-        use FaultPrimitive::{Early as ReplyBeforeFsync, Turn as OverrideSwitch};
+        use FaultPrimitive::{Early as ReplyBeforeFsync, OverrideSwitch};
 
         let now = self.now;
         match primitive {
-            FaultPrimitive::Link { from, to, fate } => {
-                let overlay = Overlay { fault, pulled: applied, fate: fate.clone() };
+            FaultPrimitive::Link { from, to, impairment } => {
+                let overlay =
+                    Overlay { fault, applied_at: applied, impairment: impairment.clone() };
                 self.link_faults.hold(from.members(), to.members(), overlay);
             }
             FaultPrimitive::Power { node, to: process_state } => {
@@ -228,9 +229,9 @@ impl Kernel {
                     self.apply_byzantine_fault(*who, node.members(), fault, applied, lie);
                 }
             }
-            FaultPrimitive::Corrupt { node, spot, rate } => {
+            FaultPrimitive::Corrupt { node, site, rate } => {
                 for who in node.members().iter().filter(|who| who.is_node()) {
-                    self.apply_corruption(*who, fault, applied, *spot, *rate, sink);
+                    self.apply_corruption(*who, fault, applied, *site, *rate, sink);
                 }
             }
             FaultPrimitive::Omit { node, .. }
@@ -345,7 +346,7 @@ impl Kernel {
             return;
         }
         let causes = || Causes::from_slice(&[CausalParent::Of(because)]);
-        let id = self.emit(sink, Some(who), causes, EventKind::Life(after));
+        let id = self.emit(sink, Some(who), causes, EventKind::StateChanged(after));
         if self.is_service_graph {
             self.supervise(who, before, after, id, sink);
         }
@@ -510,8 +511,8 @@ impl Kernel {
             other => self.resolve_selector(other).map(NodeSelector::Only),
         };
         Some(match lie {
-            Lie::Tell { says, to: None } => Lie::Tell { says: *says, to: None },
-            Lie::Tell { says, to: Some(to) } => Lie::Tell { says: *says, to: Some(resolve(to)?) },
+            Lie::Forge { kind, to: None } => Lie::Forge { kind: *kind, to: None },
+            Lie::Forge { kind, to: Some(to) } => Lie::Forge { kind: *kind, to: Some(resolve(to)?) },
             Lie::Equivocate { second } => Lie::Equivocate { second: resolve(second)? },
             Lie::Withhold { from } => Lie::Withhold { from: resolve(from)? },
             Lie::Replay { rate } => Lie::Replay { rate: *rate },
@@ -568,7 +569,7 @@ impl Kernel {
             |node: &Address| self.nodes[node.index()].process_state != ProcessState::Down;
         let status = |node: &Address| self.program.status(node.index());
         let leaders =
-            self.node_addresses().filter(|node| is_alive(node) && status(node).role.leads());
+            self.node_addresses().filter(|node| is_alive(node) && status(node).role.is_leading());
         leaders.max_by_key(|node| (status(node).epoch, std::cmp::Reverse(node.index())))
     }
 }

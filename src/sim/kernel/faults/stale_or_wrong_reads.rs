@@ -37,7 +37,7 @@ pub(crate) struct GrayReadState {
 
 /// Returns whether a fault that affects the fraction `keys` of all keys affects `key`. The affected
 /// keys are evenly spaced: 1, 3, 5 and so on for a fraction of one half.
-pub fn strikes(keys: Rate, key: u64) -> bool {
+pub fn affects_key(keys: Rate, key: u64) -> bool {
     // `affected_up_to(k)` is how many of the keys 1 to k are affected: k times the fraction,
     // rounded up. A key is affected if that count rises at it.
     let all = u64::from(Rate::ALWAYS.as_ppm());
@@ -64,7 +64,7 @@ impl Kernel {
     pub(crate) fn track_read(&mut self, me: Address, call: CallId, op: Op) {
         let Op::Read { key } = op else { return };
         for active in &mut self.nodes[me.index()].faults.content_faults {
-            if strikes(active.key_fraction, key) {
+            if affects_key(active.key_fraction, key) {
                 active.cache.outstanding_reads.insert(call, key);
                 if active.cache.outstanding_reads.len() > OUTSTANDING_READS_MAX {
                     active.cache.outstanding_reads.pop_first();
@@ -106,12 +106,13 @@ mod tests {
     #[test]
     fn affected_keys_are_spread_evenly_and_exclude_health_check_keys() {
         let targets =
-            |ppm| (1..=10).filter(|key| strikes(Rate::ppm(ppm), *key)).collect::<Vec<_>>();
+            |ppm| (1..=10).filter(|key| affects_key(Rate::ppm(ppm), *key)).collect::<Vec<_>>();
         assert_eq!(targets(500_000), [1, 3, 5, 7, 9]);
         assert_eq!(targets(100_000), [1]);
         assert_eq!(targets(1_000_000).len(), 10);
-        let checks = (CHECKED_KEYS..CHECKED_KEYS + 100).filter(|key| strikes(Rate::ppm(1), *key));
+        let checks =
+            (CHECKED_KEYS..CHECKED_KEYS + 100).filter(|key| affects_key(Rate::ppm(1), *key));
         assert_eq!(checks.count(), 0);
-        assert!(strikes(Rate::ALWAYS, CHECKED_KEYS + 1));
+        assert!(affects_key(Rate::ALWAYS, CHECKED_KEYS + 1));
     }
 }

@@ -195,7 +195,7 @@ impl<P: Protocol> Program for ProtocolHost<P> {
             .overridden_protocol
             .as_deref()
             .unwrap_or(&self.protocol)
-            .speaks_first()
+            .sends_before_fsync()
     }
 
     fn describe(&self, handle: MessageHandle) -> MessageSummary {
@@ -207,7 +207,7 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     }
 
     fn take_health_message(&mut self, handle: MessageHandle) -> Option<HealthMessage> {
-        P::aside(&self.outbox.messages.remove(handle.0))
+        P::as_health_message(&self.outbox.messages.remove(handle.0))
     }
 
     fn copy(&mut self, handle: MessageHandle) -> MessageHandle {
@@ -334,15 +334,15 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     }
 
     fn is_work_timer(&self, timer: TimerKey) -> bool {
-        P::works(&self.outbox.timer_slab[timer.0])
+        P::is_service_time(&self.outbox.timer_slab[timer.0])
     }
 
     fn awaited(&self, instance: usize, timer: TimerKey) -> Option<Address> {
-        self.protocol.awaited(self.state(instance), &self.outbox.timer_slab[timer.0])
+        self.protocol.awaited_node(self.state(instance), &self.outbox.timer_slab[timer.0])
     }
 
     fn depends_on(&self, who: Address, target: Address) -> bool {
-        self.protocol.needs(who, target)
+        self.protocol.may_depend_on(who, target)
     }
 
     fn is_request(&self, handle: MessageHandle) -> bool {
@@ -394,7 +394,7 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     }
 
     fn utilisation(&self, instance: usize) -> Option<Utilisation> {
-        self.protocol.pressure(self.state(instance))
+        self.protocol.utilisation(self.state(instance))
     }
 }
 

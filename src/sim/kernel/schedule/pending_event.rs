@@ -71,10 +71,16 @@ pub(crate) enum PendingEvent {
     Timer { node: Address, timer: TimerKey },
     /// A client's timer expires, unless it has been rescheduled or disarmed.
     ClientTimer { client: Address, timer: ClientTimer },
-    /// A disk acknowledges all writes up to `ticket`.
-    Synced { node: Address, ticket: WriteId, incarnation: u32, identity: Identity, saved: EventId },
-    /// The watchdog checks whether write `ticket` has completed.
-    Watchdog { node: Address, ticket: WriteId, incarnation: u32 },
+    /// A disk acknowledges all writes up to `write_id`.
+    Synced {
+        node: Address,
+        write_id: WriteId,
+        incarnation: u32,
+        identity: Identity,
+        saved: EventId,
+    },
+    /// The watchdog checks whether write `write_id` has completed.
+    Watchdog { node: Address, write_id: WriteId, incarnation: u32 },
     /// A node's worker finishes processing its current event. `worker` is the index of its work
     /// queue.
     WorkDone { node: Address, worker: usize, incarnation: u32 },

@@ -35,7 +35,7 @@ fn current_run<'a>(context: &Context<'a>) -> Result<&'a Lab, Text> {
 
 /// Returns the lesson that runs in the lab, if there is one.
 pub(super) fn exercise<'a>(context: &Context<'a>) -> Option<&'a LessonController> {
-    current_run(context).ok()?.exercise()
+    current_run(context).ok()?.exercise.as_deref()
 }
 
 pub(super) fn in_lab(context: &Context<'_>) -> Result<(), Text> {
@@ -80,7 +80,7 @@ pub(super) fn outside_exercise(context: &Context<'_>) -> Result<(), Text> {
 /// Requires that the user may change the run now, for example by injecting a fault.
 pub(super) fn unlocked(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    if let Some(reason) = lab.exercise().and_then(LessonController::locked) {
+    if let Some(reason) = lab.exercise.as_deref().and_then(LessonController::locked) {
         return Err(reason);
     }
     // While a comparison's other run is catching up, a command would block the screen until it has.
@@ -115,7 +115,7 @@ pub(super) fn has_dial(context: &Context<'_>) -> Result<(), Text> {
 
 pub(super) fn answered(context: &Context<'_>) -> Result<(), Text> {
     let has_open_question =
-        current_run(context)?.exercise().is_some_and(LessonController::asks_question);
+        current_run(context)?.exercise.as_deref().is_some_and(LessonController::asks_question);
     require(!has_open_question, "Answer the question first.")
 }
 
@@ -143,7 +143,7 @@ pub(super) fn may_skip_ahead(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn has_begun(context: &Context<'_>) -> Result<(), Text> {
-    require(current_run(context)?.session().position().moves > 0, "This is the start of the run.")
+    require(current_run(context)?.session().position().steps > 0, "This is the start of the run.")
 }
 
 /// On the home screen, the key selects the first entry.
@@ -160,21 +160,21 @@ pub(super) fn can_go_to_end(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn can_slow_down(context: &Context<'_>) -> Result<(), Text> {
-    let mut trial_speed = current_run(context)?.pace;
+    let mut trial_speed = current_run(context)?.speed;
     require(trial_speed.slower(), "This is the lowest speed.")
 }
 
 pub(super) fn can_speed_up(context: &Context<'_>) -> Result<(), Text> {
-    let mut trial_speed = current_run(context)?.pace;
+    let mut trial_speed = current_run(context)?.speed;
     require(trial_speed.faster(), "This is the highest speed.")
 }
 
 pub(super) fn has_manual_speed(context: &Context<'_>) -> Result<(), Text> {
-    require(current_run(context)?.pace.is_fixed(), "The speed is already automatic.")
+    require(current_run(context)?.speed.is_fixed(), "The speed is already automatic.")
 }
 
 pub(super) fn has_target(context: &Context<'_>) -> Result<(), Text> {
-    let selection = current_run(context)?.selection();
+    let selection = current_run(context)?.selection;
     let is_client = matches!(selection, Selection::Member(member) if !member.is_node());
     require(!is_client, "Faults apply to nodes, not clients. Select a node.")
 }
@@ -193,7 +193,7 @@ pub(super) fn has_findings(context: &Context<'_>) -> Result<(), Text> {
 /// Requires a fix that is known or may still be found, or else a standard defence to show.
 pub(super) fn has_fix(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    let search = lab.remedy_search();
+    let search = lab.remedy_search.as_ref();
     let is_found_or_sought =
         search.is_some_and(|search| search.best.is_some() || !search.has_tested_all_fixes());
     if is_found_or_sought || lab.suggested_defence().is_some() {
@@ -203,7 +203,7 @@ pub(super) fn has_fix(context: &Context<'_>) -> Result<(), Text> {
     // A finished search has no best fix, though it may describe (`said`) changes that helped.
     // Without a search, the command may start one, unless there is nothing to fix.
     match search {
-        Some(search) if search.said.is_empty() => Err(NO_FIX),
+        Some(search) if search.summary.is_empty() => Err(NO_FIX),
         Some(_) => Err("No safe fix was confirmed."),
         None if !lab.awaits_fix() && lab.has_nothing_to_fix() => {
             Err("No fault has caused a failure to fix.")
@@ -233,13 +233,13 @@ pub(super) fn is_built_in(context: &Context<'_>) -> Result<(), Text> {
 pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
     let Ok(lab) = current_run(context) else { return Ok(()) };
 
-    if !lab.details {
+    if !lab.shows_detail_panes {
         // An exercise handles Enter itself once its step is complete, so here it is incomplete.
         if let Some(exercise) = lab.controlling_exercise() {
             return Err(exercise.pending_instruction());
         }
         let runs_are_identical =
-            lab.comparison().is_some_and(|comparison| !comparison.has_diverged());
+            lab.comparison.as_deref().is_some_and(|comparison| !comparison.has_diverged());
         require(!runs_are_identical, "The runs have not diverged yet.")?;
     }
 
@@ -262,7 +262,7 @@ fn manual_run<'a>(context: &Context<'a>) -> Result<&'a Lab, Text> {
 }
 
 pub(super) fn has_receiver(context: &Context<'_>) -> Result<(), Text> {
-    require(manual_run(context)?.scene.clients > 0, "This run has no clients.")?;
+    require(manual_run(context)?.snapshot.clients > 0, "This run has no clients.")?;
     require(
         current_run(context)?.selected_member().is_node(),
         "Select the node that gets the request.",

@@ -28,7 +28,7 @@ pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<
     let message = change(lab);
     lab.refresh();
     if let Some(message) = message {
-        state.say(message);
+        state.show_toast(message);
     }
 }
 
@@ -96,14 +96,14 @@ pub(super) fn go_to_next_milestone(state: &mut State) {
 
 pub(super) fn use_automatic_speed(lab: &mut Lab) {
     let protocol = lab.session().scenario().protocol.entry().name;
-    lab.pace = PlaybackSpeed::fitting(protocol);
+    lab.speed = PlaybackSpeed::fitting(protocol);
 }
 
 /// Maximises the focused pane, or shows all panes if it is maximised already.
 pub(super) fn toggle_zoom(lab: &mut Lab) {
-    let is_maximised = lab.details && lab.zoomed;
+    let is_maximised = lab.shows_detail_panes && lab.zoomed;
     lab.zoomed = !is_maximised;
-    lab.details = true;
+    lab.shows_detail_panes = true;
 }
 
 /// Restarts the run with the same seed. If it is not saved, asks first.
@@ -117,7 +117,7 @@ pub(super) fn open_protocol_menu(state: &mut State) {
 }
 
 pub(super) fn go_home(state: &mut State) {
-    state.place = OpenScreen::Home;
+    state.open_screen = OpenScreen::Home;
     state.home.selected = 0;
 }
 
@@ -151,7 +151,7 @@ pub(super) fn control_talk(state: &mut State, command: Command) {
 pub(super) fn list_branches(state: &mut State) {
     match &state.lab {
         Some(lab) => state.ask(Prompt::branches(lab.session())),
-        None => state.clear_overlay(),
+        None => state.overlay = None,
     }
 }
 
@@ -166,28 +166,28 @@ pub(super) fn share_run(state: &mut State) {
         }
         Err(message) => {
             let token = Replay::of(lab.session()).to_token();
-            state.say(message);
+            state.show_toast(message);
             Shared { token, file: None }
         }
     };
-    state.set_overlay(Overlay::Share(shared));
+    state.overlay = Some(Overlay::Share(shared));
 }
 
 pub(super) fn next_theme(state: &mut State) {
     let current = THEMES.iter().position(|(name, _)| *name == state.theme.name).unwrap_or(0);
     let (name, _) = THEMES[(current + 1) % THEMES.len()];
-    state.say(format!("Theme: {name}"));
+    state.show_toast(format!("Theme: {name}"));
     state.take_theme(name);
 }
 
 pub(super) fn toggle_mouse(state: &mut State) {
     state.options.no_mouse = !state.options.no_mouse;
     let selectable = if state.options.no_mouse { "text" } else { "nodes" };
-    state.say(format!("The mouse now selects {selectable}."));
+    state.show_toast(format!("The mouse now selects {selectable}."));
 }
 
 pub(super) fn toggle_motion(state: &mut State) {
     state.options.reduced_motion = !state.options.reduced_motion;
     let on_or_off = if state.options.reduced_motion { "off" } else { "on" };
-    state.say(format!("Message animation is {on_or_off}."));
+    state.show_toast(format!("Message animation is {on_or_off}."));
 }

@@ -35,7 +35,7 @@ use crate::tui::input::command::Scope::{
 };
 use crate::tui::input::command::{Command, EVERY_SCREEN, Scope};
 use crate::tui::lab;
-use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::overview::Picture;
 use crate::tui::views::view_inputs::Pane;
 use crate::tui::widgets::scroll::PAGE_ROWS;
@@ -253,14 +253,14 @@ pub(crate) static LAB: &[Definition] = &[
         .group(Time)
         .help(TIME, "speed")
         .requires(&[can_slow_down])
-        .changes_run(|lab| _ = lab.pace.slower()),
+        .changes_run(|lab| _ = lab.speed.slower()),
 
     define_action(Action::Faster, "faster", "faster", &["+"],
         "Raises the speed, up to the limit of your computer.")
         .group(Time)
         .help(TIME, "speed")
         .requires(&[can_speed_up])
-        .changes_run(|lab| _ = lab.pace.faster()),
+        .changes_run(|lab| _ = lab.speed.faster()),
 
     define_action(Action::Follow, "follow", "automatic speed", &["a"],
         "Slows down for important events and speeds up between them.")
@@ -274,7 +274,7 @@ pub(crate) static LAB: &[Definition] = &[
         .group(Time)
         .help(TIME, "go to time")
         .requires(&[in_lab])
-        .does(|state| state.ask(Prompt::text(Ask::Time))),
+        .does(|state| state.ask(Prompt::text(PromptPurpose::Time))),
 
     define_action(Action::Beginning, "beginning", "beginning", &["home"],
         "Jumps to the start of the run.")
@@ -414,7 +414,7 @@ pub(crate) static LAB: &[Definition] = &[
     define_action(Action::NewSeed, "new-seed", "another seed", &[],
         "Restarts the run with a seed that you enter.")
         .offered_if(&[outside_exercise])
-        .does(|state| state.ask(Prompt::text(Ask::Seed))),
+        .does(|state| state.ask(Prompt::text(PromptPurpose::Seed))),
 
     define_action(Action::Share, "share", "share", &["s"],
         "Saves this run to a file and shows its replay token.")

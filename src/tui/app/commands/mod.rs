@@ -38,7 +38,7 @@ pub(crate) struct Definition {
     /// The default keys.
     pub keys: Keys,
     /// The description in the help and the search.
-    pub says: Text,
+    pub description: Text,
     /// The section of the lab's reference that describes the command.
     pub group: Group,
     pub scopes: &'static [Scope],
@@ -80,7 +80,7 @@ const fn define(
         id,
         name,
         keys,
-        says: description,
+        description,
         group: Group::Program,
         scopes: &[Scope::Lab],
         is_global: false,
@@ -273,7 +273,7 @@ impl Context<'_> {
             offers.push(Offer {
                 commands: row.iter().map(|definition| definition.command).collect(),
                 label: if returns_to_talk { "back to the talk" } else { help.label },
-                description: first.says,
+                description: first.description,
             });
         }
         offers

@@ -31,7 +31,7 @@ const LAB_CLOSED: &str = "The lab is closed until you have answered.";
 
 /// Performs a common command, unless the screen or the exercise in front handles it itself.
 pub(crate) fn perform(state: &mut State, command: Command) {
-    if matches!(state.overlay(), Some(Overlay::Help(_))) {
+    if matches!(state.overlay.as_ref(), Some(Overlay::Help(_))) {
         state.close_overlay();
         // Closing the help was the step back.
         if command == Command::StepBack {
@@ -39,7 +39,7 @@ pub(crate) fn perform(state: &mut State, command: Command) {
         }
     }
 
-    if !state.has_overlay() {
+    if !state.overlay.is_some() {
         let is_handled = offer_to_screen_or_exercise(state, command);
         if is_handled {
             return;
@@ -85,11 +85,11 @@ fn leave_home(state: &mut State) {
     }
 
     if state.lab.is_some() || state.app().top().is_some() {
-        state.place = OpenScreen::Lab;
+        state.open_screen = OpenScreen::Lab;
     } else if state.is_presenting() {
         navigate_talk::resume(state);
     } else {
-        state.say("This is the home screen. Press q to quit.");
+        state.show_toast("This is the home screen. Press q to quit.");
     }
 }
 
@@ -107,8 +107,8 @@ fn leave_view(state: &mut State) {
         lab.close_comparison();
         return;
     }
-    if lab.viewpoint().is_some() {
-        lab.watcher = None;
+    if lab.viewpoint.is_some() {
+        lab.viewpoint = None;
         return;
     }
 
@@ -116,13 +116,13 @@ fn leave_view(state: &mut State) {
     // straight there. `Pane::Grid` is the diagram, which has the focus by default.
     let was_inspecting = std::mem::take(&mut lab.is_inspecting);
     if was_inspecting && lab.zoomed {
-        lab.details = false;
+        lab.shows_detail_panes = false;
         lab.zoomed = false;
         lab.focus = Pane::Grid;
     } else if lab.zoomed {
         lab.zoomed = false;
-    } else if lab.details && lab.event.is_none() && lab.focus == Pane::Grid {
-        lab.details = false;
+    } else if lab.shows_detail_panes && lab.event.is_none() && lab.focus == Pane::Grid {
+        lab.shows_detail_panes = false;
     } else if lab.picture == Picture::ServiceLevels {
         lab.picture = Picture::Cluster;
     } else if lab.event.is_some() {
@@ -132,7 +132,7 @@ fn leave_view(state: &mut State) {
     } else if lab.has_own_selection() {
         lab.reset_target();
         let key = state.keymap.key(Action::Back);
-        state.say(format!("The target is reset. Press {key} again to leave."));
+        state.show_toast(format!("The target is reset. Press {key} again to leave."));
     } else {
         leave_run(state);
     }
@@ -164,7 +164,7 @@ fn return_home(state: &mut State) {
     if is_finished {
         return;
     }
-    state.say(if state.home.is_in_list() {
+    state.show_toast(if state.home.is_in_list() {
         "The run is paused. The home screen offers to resume it."
     } else {
         "The run is paused. Press Esc or Enter to return to it."
@@ -173,7 +173,7 @@ fn return_home(state: &mut State) {
 
 /// Goes back one step. If the screen has no steps, leaves it.
 pub(crate) fn step_back(state: &mut State) {
-    if state.has_overlay() {
+    if state.overlay.is_some() {
         return app::update(state, Action::Back);
     }
     let has_undone_jump = explanation_jumps::jump_back(state);
@@ -183,9 +183,9 @@ pub(crate) fn step_back(state: &mut State) {
 
     let action = match state.front() {
         Front::Home if !state.context().is_in_home_list => {
-            return state.say("This is the home screen.");
+            return state.show_toast("This is the home screen.");
         }
-        Front::Exercise(..) => return state.say("There is no way back from this step."),
+        Front::Exercise(..) => return state.show_toast("There is no way back from this step."),
         Front::Slide(..) => Action::Talk(TalkAction::Previous),
         Front::Incident(lab) => match lab.incident.shown().map(|player| player.page) {
             Some(Page::Cascade | Page::Chart) => Action::PreviousMilestone,
@@ -199,20 +199,23 @@ pub(crate) fn step_back(state: &mut State) {
 
 /// Goes from the screen in front towards the overview of an ordinary run.
 pub(crate) fn open_lab(state: &mut State) {
-    if matches!(state.overlay(), Some(Overlay::Board(Board::Switches(_)) | Overlay::Share(_))) {
+    if matches!(
+        state.overlay.as_ref(),
+        Some(Overlay::Board(Board::Switches(_)) | Overlay::Share(_))
+    ) {
         return state.close_overlay();
     }
     match state.front() {
         Front::Home => open_home_selection::open_lab(state),
         // Toggle manual mode off.
         Front::Manual(_) => app::perform(state, Command::Manual),
-        Front::Screen(screen) if !screen.allows_lab() => state.say(LAB_CLOSED),
+        Front::Screen(screen) if !screen.allows_lab() => state.show_toast(LAB_CLOSED),
         // The screen is a dialog over a run, so close it.
         Front::Screen(_) if state.lab.is_some() => state.handle_requests(vec![Request::Close]),
         Front::Screen(_) => {
             state.open_running_cluster();
             let back = state.keymap.key(Action::Back);
-            state.say(format!("This is a new cluster. {back} takes you back."));
+            state.show_toast(format!("This is a new cluster. {back} takes you back."));
         }
         Front::Board(_) => app::update(state, Action::Open),
         Front::Explanation(_) => {
@@ -220,14 +223,14 @@ pub(crate) fn open_lab(state: &mut State) {
             // If an exercise was behind the explanation, leave that for the lab too.
             drive_lesson::perform(state, Command::OpenLab);
         }
-        Front::Exercise(..) => state.say(LAB_CLOSED),
+        Front::Exercise(..) => state.show_toast(LAB_CLOSED),
         Front::Slide(..) => talk_experiments::open_cluster(state),
         Front::Incident(_) => leave_incident(state),
         Front::Lab(lab) if lab.shows_only_overview() => {
             // This is the lab already. In a talk, go on to the slide's next run.
             let has_opened_run = talk_experiments::open_next_run(state);
             if !has_opened_run {
-                state.say("This is the lab.");
+                state.show_toast("This is the lab.");
             }
         }
         Front::Lab(_) => {
@@ -243,7 +246,7 @@ fn leave_incident(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     let has_caught_up = lab.catch_up_with_story();
     if !has_caught_up {
-        return state.say(incident::BEHIND);
+        return state.show_toast(incident::BEHIND);
     }
 
     lab.park_incident();
@@ -251,7 +254,8 @@ fn leave_incident(state: &mut State) {
     lab.refresh();
 
     let back = state.keymap.key(Action::Back);
-    state.say(format!("Here, one second is one minute of the outage. {back} returns to it."));
+    state
+        .show_toast(format!("Here, one second is one minute of the outage. {back} returns to it."));
 }
 
 /// Returns from the lab to the incident that the user has left for it.

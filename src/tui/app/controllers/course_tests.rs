@@ -22,7 +22,7 @@ pub(super) fn begin(name: &str) -> State {
 }
 
 pub(super) fn guide(state: &State) -> &LessonController {
-    state.lab.as_ref().and_then(|lab| lab.guide.as_deref()).expect("a lesson is open")
+    state.lab.as_ref().and_then(|lab| lab.exercise.as_deref()).expect("a lesson is open")
 }
 
 fn skip_to_end(state: &mut State) {
@@ -33,7 +33,7 @@ fn skip_to_end(state: &mut State) {
 }
 
 fn answer(state: &mut State, is_right: bool) {
-    let asked = guide(state).tutor().current_step().asked().expect("a question");
+    let asked = guide(state).tutor().current_step().question().expect("a question");
     let choice = asked.options.iter().position(|it| it.is_right() == is_right).expect("both kinds");
     app::input(state, Code::Char(char::from(b'1' + choice as u8)));
 }
@@ -47,7 +47,7 @@ fn sit_exam(knows_designs: bool) -> String {
                 app::tick(&mut state, 33_000, &mut || true);
             }
             app::input(&mut state, Code::Char('0'));
-        } else if let Some(asked) = guide(&state).tutor().current_step().asked() {
+        } else if let Some(asked) = guide(&state).tutor().current_step().question() {
             let why: String = asked.options.iter().map(|option| option.why().to_owned()).collect();
             answer(&mut state, knows_designs);
             assert!(!guide(&state).page.plain().contains(&why), "feedback waits for the end");
@@ -156,9 +156,9 @@ fn decisions(learner: u64, finished: u32) -> Vec<Decision> {
     let (mut tutor, mut run) = Tutor::begin(find(EXAM).expect("listed").expect("valid"), kept);
     let (mut state, mut all) = (begin(EXAM), Vec::new());
     while !tutor.is_over() {
-        if let Some(asked) = tutor.current_step().asked() {
+        if let Some(asked) = tutor.current_step().question() {
             let mut lab = Lab::new(run.clone(), EXAM.to_owned());
-            lab.guide = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor.clone())));
+            lab.exercise = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor.clone())));
             lab.reset_view();
             state.open_run(lab);
             let answer =
@@ -202,10 +202,10 @@ fn the_words_of_one_sitting_do_not_pass_the_next_and_name_no_cause() {
 #[test]
 fn the_exam_shows_the_values_that_a_byzantine_leader_sent_but_not_the_fault() {
     let mut exam = find(EXAM).expect("listed").expect("valid");
-    exam.beats.retain(|it| it.name() == "design-lies");
+    exam.steps.retain(|it| it.name() == "design-lies");
     let (tutor, run) = Tutor::begin(exam, LessonProgress::default());
     let (mut state, mut lab) = (begin(EXAM), Lab::new(run, EXAM.to_owned()));
-    lab.guide = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor)));
+    lab.exercise = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor)));
     lab.reset_view();
     state.open_run(lab);
     for size in [(80, 24), (120, 36)] {
@@ -232,7 +232,7 @@ fn skipping_ahead_keeps_a_solution_that_is_about_to_succeed() {
     for key in ['8', 'c'] {
         app::input(&mut state, Code::Char(key));
     }
-    assert!(guide(&state).runs());
+    assert!(guide(&state).lets_time_run());
     skip_to_end(&mut state);
     assert!(guide(&state).tutor().passes());
 }

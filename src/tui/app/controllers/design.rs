@@ -39,6 +39,6 @@ pub(crate) fn open(state: &mut State, brief: Option<&Brief>) {
     let (saved, read_error) = state.options.progress(PROGRESS_NAME);
     state.open_screen(Designer::new(brief, saved));
     if let Some(message) = read_error {
-        state.say(message);
+        state.show_toast(message);
     }
 }

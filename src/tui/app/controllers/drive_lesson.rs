@@ -29,7 +29,7 @@ use crate::tui::input::{Code, Key};
 use crate::tui::lab::Lab;
 use crate::tui::lab::attempt::{Attempt, Phase};
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::screen_context::builtin_content;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::scroll;
@@ -56,12 +56,13 @@ pub fn open(state: &mut State, name: &str) {
 pub(super) fn resume(state: &mut State, name: &str) {
     let user_file = load_user_lessons::find(state, name);
     let user_lesson = user_file.and_then(|file| file.lesson.clone());
-    let file_error = user_file.and_then(|file| file.wrong.clone());
+    let file_error = user_file.and_then(|file| file.error.clone());
     let lesson = match (user_lesson, lessons::find(name)) {
         (Some(lesson), _) | (None, Some(Ok(lesson))) => lesson,
-        (None, Some(Err(report))) => return state.say(report.to_string()),
+        (None, Some(Err(report))) => return state.show_toast(report.to_string()),
         (None, None) => {
-            return state.say(file_error.unwrap_or_else(|| format!("there is no lesson `{name}`")));
+            return state
+                .show_toast(file_error.unwrap_or_else(|| format!("there is no lesson `{name}`")));
         }
     };
 
@@ -80,7 +81,7 @@ fn resume_course_lesson(
     let progress = state.progress(name);
     let player = Player::resume_with(lesson, progress, state.app().meter());
     if !player.meter.commit() {
-        return state.say(STOPPED);
+        return state.show_toast(STOPPED);
     }
     let setback = Setback::of_player(&player);
 
@@ -96,14 +97,14 @@ fn resume_exercise(state: &mut State, name: &str, lesson: Lesson, file_error: Op
         progress.add_salt(exam::random_salt(state));
     }
     let Some((tutor, session)) = resume_tutor(state, lesson, progress.clone()) else {
-        return state.say(STOPPED);
+        return state.show_toast(STOPPED);
     };
     let setback = Setback::of_tutor(&tutor, &progress);
 
     let mut exercise = LessonController::new(name.to_owned(), tutor);
     exercise.file_error = file_error;
     let mut lab = Lab::new(session, home::file_stem(name).to_owned());
-    lab.guide = Some(Box::new(exercise));
+    lab.exercise = Some(Box::new(exercise));
     lab.reset_view();
     state.open_run(lab);
 
@@ -130,7 +131,7 @@ fn resume_tutor(
 /// Tells the learner why the lesson does not resume exactly where they left it.
 fn report_setback(state: &mut State, setback: Option<Setback>) {
     let Some(setback) = setback else { return };
-    state.say(match setback {
+    state.show_toast(match setback {
         Setback::NothingAnswered => {
             "You left before the first question, so the lesson starts again."
         }
@@ -147,7 +148,7 @@ fn report_setback(state: &mut State, setback: Option<Setback>) {
 pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
     let Some(exercise) = shown_exercise(state) else { return false };
     let key: Key = key.into();
-    if !key.held.control
+    if !key.modifiers.control
         && let Some(choice) = exercise.choice_for_key(key.code)
     {
         step(state, choice);
@@ -177,7 +178,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
 /// had.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let Some(lab) = state.shown_lab() else { return false };
-    let Some(exercise) = lab.exercise() else { return false };
+    let Some(exercise) = lab.exercise.as_deref() else { return false };
     if command == Command::OPEN
         && let Some(index) = exercise.selected
     {
@@ -304,10 +305,10 @@ fn handle_next(state: &mut State) {
     // While it plays, say to wait. After a miss, restart. After a success, show the explanation,
     // and move on at the next press.
     match exercise.attempt().map(|attempt| attempt.phase) {
-        Some(Phase::Playing) => return state.say(exercise.pending_instruction()),
+        Some(Phase::Playing) => return state.show_toast(exercise.pending_instruction()),
         Some(Phase::Missed) => return step(state, Input::Restart),
         Some(Phase::Reached) if open_explanation::is_open(state) => {
-            state.clear_overlay();
+            state.overlay = None;
             return pass_to_tutor(state, Input::Next);
         }
         Some(Phase::Reached) if exercise.task_explanation().is_some() => {
@@ -338,7 +339,7 @@ fn handle_next(state: &mut State) {
 fn pass_to_tutor(state: &mut State, input: Input) {
     let Some(lab) = state.shown_lab() else { return };
     let refusal = lab.step_lesson(input);
-    let is_over = lab.exercise().is_some_and(|exercise| exercise.tutor().is_over());
+    let is_over = lab.exercise.as_deref().is_some_and(|exercise| exercise.tutor().is_over());
 
     save_progress(state);
     if is_over {
@@ -347,14 +348,17 @@ fn pass_to_tutor(state: &mut State, input: Input) {
     }
 
     if let Some(reason) = refusal {
-        state.say(reason);
+        state.show_toast(reason);
     }
     ask_for_a_reason(state);
 }
 
 /// Saves a task as soon as it is solved, because the learner may leave without its explanation.
 pub(in crate::tui::app) fn save_if_solved(state: &mut State) {
-    let Some(exercise) = state.lab.as_deref_mut().and_then(Lab::exercise_mut) else { return };
+    let Some(exercise) = state.lab.as_deref_mut().and_then(|lab| lab.exercise.as_deref_mut())
+    else {
+        return;
+    };
     let has_just_passed = exercise.pass_if_solved();
     if has_just_passed {
         save_progress(state);
@@ -365,7 +369,7 @@ pub(in crate::tui::app) fn save_if_solved(state: &mut State) {
 /// Saves the learner's progress, except in a review. The same error is not reported twice in a row.
 fn save_progress(state: &mut State) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
-    let Some(exercise) = lab.exercise() else { return };
+    let Some(exercise) = lab.exercise.as_deref() else { return };
     if exercise.review.is_some() {
         return;
     }
@@ -373,11 +377,11 @@ fn save_progress(state: &mut State) {
     let progress = exercise.tutor().progress(lab.session());
     let error = state.options.save_progress(&exercise.name, &progress).err();
 
-    let Some(exercise) = lab.exercise_mut() else { return };
+    let Some(exercise) = lab.exercise.as_deref_mut() else { return };
     let is_repeated = exercise.save_error == error;
     exercise.save_error.clone_from(&error);
     if !is_repeated && let Some(message) = error {
-        state.say(message);
+        state.show_toast(message);
     }
 }
 
@@ -391,7 +395,7 @@ fn reload_course_lesson(state: &mut State) {
     let Some(screen) = state.app().top_as::<LessonScreen>() else { return };
     let Some(file) = load_user_lessons::find(state, &screen.name) else { return };
     let revised_lesson = file.lesson.as_ref().and_then(Lesson::course_lesson);
-    let file_error = file.wrong.clone();
+    let file_error = file.error.clone();
 
     let Some(screen) = state.app_mut().top_as_mut::<LessonScreen>() else { return };
     screen.file_error = file_error;
@@ -402,12 +406,12 @@ fn reload_course_lesson(state: &mut State) {
 }
 
 fn reload_exercise(state: &mut State) {
-    let user_lessons = &state.own;
+    let user_lessons = &state.user_lessons;
     let Some(lab) = &mut state.lab else { return };
-    let Some(exercise) = lab.exercise_mut() else { return };
+    let Some(exercise) = lab.exercise.as_deref_mut() else { return };
     let Some(file) = user_lessons.iter().find(|file| file.name() == exercise.name) else { return };
 
-    exercise.file_error.clone_from(&file.wrong);
+    exercise.file_error.clone_from(&file.error);
     if let Some(lesson) = &file.lesson
         && lesson != exercise.tutor().lesson()
     {
@@ -421,13 +425,13 @@ fn reload_exercise(state: &mut State) {
 /// Opens the prompt in which the learner justifies an answer, if the exercise wants that now.
 fn ask_for_a_reason(state: &mut State) {
     if shown_exercise(state).is_some_and(LessonController::wants_a_reason) {
-        state.ask(Prompt::text(Ask::Reason));
+        state.ask(Prompt::text(PromptPurpose::Reason));
     }
 }
 
 /// Handles a key while the glossary is open.
 pub(crate) fn handle_glossary_key(state: &mut State, key: Key) {
-    let Some(Overlay::Glossary(glossary)) = state.overlay_mut() else { return };
+    let Some(Overlay::Glossary(glossary)) = state.overlay.as_mut() else { return };
     let stays_open = glossary.handle_key(key);
     if !stays_open {
         state.close_overlay();

@@ -42,7 +42,7 @@ fn sit(state: &mut State, mut cases: usize, decisions: usize) -> Vec<Miss> {
             cases = cases.saturating_sub(1);
             continue;
         }
-        if let Some(question) = guide(state).tutor().current_step().asked() {
+        if let Some(question) = guide(state).tutor().current_step().question() {
             let options = question.options.to_vec();
             let right = options.iter().position(Choice::is_right).expect("one is");
             let mut choice = right;
@@ -147,7 +147,7 @@ fn each_missed_decision_returns_with_its_own_picture_in_both_attempts() {
 #[ignore = "slow"]
 fn skipping_a_decision_says_that_it_counts_as_wrong() {
     let mut state = begin_exam();
-    while state.screen().is_some() || guide(&state).tutor().current_step().asked().is_none() {
+    while state.screen().is_some() || guide(&state).tutor().current_step().question().is_none() {
         let keys = if state.screen().is_some() { "0⏎" } else { "⏎" };
         press(&mut state, keys);
     }
@@ -197,7 +197,7 @@ fn a_review_ends_with_its_score_and_the_first_day_that_has_another() {
     ] {
         let mut state = start(Start::Review);
         for index in 0..2 {
-            let question = guide(&state).tutor().current_step().asked().expect("a question");
+            let question = guide(&state).tutor().current_step().question().expect("a question");
             let choice =
                 question.options.iter().position(|option| option.is_right() == (index < right));
             press(&mut state, &format!("{}⏎", choice.expect("it has both kinds") + 1));

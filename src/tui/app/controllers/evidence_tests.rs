@@ -65,9 +65,10 @@ fn every_decision_can_be_solved_from_its_screen() {
         kept.add_salt(learner);
         let (mut tutor, mut run) = Tutor::begin(find(EXAM).expect("listed").expect("valid"), kept);
         while !tutor.is_over() {
-            if let Some(asked) = tutor.current_step().asked() {
+            if let Some(asked) = tutor.current_step().question() {
                 let mut lab = Lab::new(run.clone(), EXAM.to_owned());
-                lab.guide = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor.clone())));
+                lab.exercise =
+                    Some(Box::new(LessonController::new(EXAM.to_owned(), tutor.clone())));
                 lab.reset_view();
                 state.open_run(lab);
                 let right = asked.options.iter().find(|it| it.is_right()).expect("one is").text();

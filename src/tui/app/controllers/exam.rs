@@ -29,7 +29,9 @@ pub(super) fn show_saved_result(state: &mut State) -> bool {
 /// Shows the result of the attempt that has just ended, even if it could not be saved.
 pub(super) fn show_new_result(state: &mut State) {
     let Some(lab) = state.lab.as_deref() else { return };
-    let Some(exam) = lab.exercise().filter(|exercise| exercise.name == EXAM) else { return };
+    let Some(exam) = lab.exercise.as_deref().filter(|exercise| exercise.name == EXAM) else {
+        return;
+    };
     let progress = exam.tutor().progress(lab.session());
     if let Some(result) = ExamResult::of(&progress, &state.options) {
         state.replace_run(result);
@@ -62,7 +64,7 @@ pub(super) fn random_salt(state: &State) -> u64 {
     let today = (state.options.today)();
     let choices: Vec<_> = LESSONS
         .iter()
-        .filter_map(|(name, _)| (state.options.kept)(name).ok())
+        .filter_map(|(name, _)| (state.options.load_progress)(name).ok())
         .flat_map(|progress| progress.answers.into_values())
         .map(|answer| answer.choice)
         .collect();

@@ -20,7 +20,7 @@ pub fn scroll_max(state: &State) -> usize {
 
 /// Keeps the layout of the open help for the next frames, and forgets it once the help has closed.
 pub(crate) fn cache_layout(state: &mut State) {
-    if !matches!(state.overlay(), Some(Overlay::Help(_))) {
+    if !matches!(state.overlay.as_ref(), Some(Overlay::Help(_))) {
         state.app_mut().help = None;
         return;
     }

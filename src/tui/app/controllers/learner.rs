@@ -27,10 +27,12 @@ pub(super) fn saved(name: &str) -> LessonProgress {
 
 pub(super) fn start(start: Start) -> State {
     let options = Options {
-        listing: || SAVED.with_borrow(|saved| builtin_content::course(&saved.lessons, TODAY.get())),
+        list_home_entries: || {
+            SAVED.with_borrow(|saved| builtin_content::course(&saved.lessons, TODAY.get()))
+        },
         open: |kind, name| builtin_content::lesson(kind, name).ok_or_else(String::new),
-        kept: |name| Ok(saved(name)),
-        keep: |name, now| {
+        load_progress: |name| Ok(saved(name)),
+        save_progress: |name, now| {
             SAVED.with_borrow_mut(|saved| {
                 saved.lessons.entry(name.to_owned()).or_default().go_on(now.clone());
             });

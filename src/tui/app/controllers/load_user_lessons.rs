@@ -8,18 +8,18 @@ use crate::tui::screen_context::startup_options::HomeEntry;
 
 /// Returns the home screen entries for the user's lessons.
 pub fn listed(state: &State) -> impl Iterator<Item = HomeEntry> {
-    state.user_lessons().iter().map(UserLesson::home_entry)
+    state.user_lessons.iter().map(UserLesson::home_entry)
 }
 
 /// Finds a user's lesson by name.
 pub fn find<'a>(state: &'a State, name: &str) -> Option<&'a UserLesson> {
-    state.user_lessons().iter().find(|lesson| lesson.name() == name)
+    state.user_lessons.iter().find(|lesson| lesson.name() == name)
 }
 
 /// Reloads the user's lessons. Returns whether any changed.
 pub fn read(state: &mut State) -> bool {
-    let files = (state.options.read_own)(&state.options.own);
-    let has_changed = user_lessons::update(&mut state.own, files);
+    let files = (state.options.read_user_lessons)(&state.options.lesson_paths);
+    let has_changed = user_lessons::update(&mut state.user_lessons, files);
     if !has_changed {
         return false;
     }

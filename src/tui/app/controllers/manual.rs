@@ -26,7 +26,7 @@ fn change_run(state: &mut State, change: impl FnOnce(&mut Lab) -> Result<(), Str
     let result = change(lab);
     lab.refresh();
     if let Err(reason) = result {
-        state.say(reason);
+        state.show_toast(reason);
     }
 }
 
@@ -51,7 +51,9 @@ pub(crate) fn toggle(state: &mut State) {
     let stop_is_only_command = lab.is_in_manual_mode() && lab.session().commands().len() == 1;
     if stop_is_only_command && !lab.is_quiet() {
         let key = state.keymap.key(Action::Again);
-        state.say(format!("Earlier messages are still in flight. For a clean start, press {key}."));
+        state.show_toast(format!(
+            "Earlier messages are still in flight. For a clean start, press {key}."
+        ));
     }
 }
 
@@ -68,7 +70,7 @@ pub(crate) fn open_moment(state: &mut State) {
 
     match builtin_content::named(next_name) {
         Ok(start) => state.discard_run_for(Command::Moment, |state| state.open(start)),
-        Err(reason) => state.say(reason),
+        Err(reason) => state.show_toast(reason),
     }
 }
 
@@ -103,11 +105,11 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
 fn report_refusal(state: &mut State, command: Command, reason: &str) {
     let key = state.context().hints().name(Command::Manual);
     if command == Action::Run.into() && !key.is_empty() {
-        state.say(format!(
+        state.show_toast(format!(
             "No message is in flight. Send a request, fire a timeout, or press {key} to let it run."
         ));
     } else {
-        state.say(reason);
+        state.show_toast(reason);
     }
 }
 
@@ -164,7 +166,7 @@ fn undo(lab: &mut Lab) -> Result<(), String> {
 /// Fires the timer that ends the next piece of a service's work. Without this, a request would stay
 /// at the first instance.
 fn finish_work(lab: &mut Lab) -> Result<(), String> {
-    let (instance, timer) = lab.session().next_work(&lab.scene).ok_or(NO_MESSAGE)?;
+    let (instance, timer) = lab.session().next_work(&lab.snapshot).ok_or(NO_MESSAGE)?;
     let fire = Sentence::Fire { owner: instance, timer: Some(timer.name.to_owned()) };
     lab.apply_sentence(&fire.to_string())
 }
@@ -181,16 +183,16 @@ fn select_message(lab: &mut Lab, command: Command) -> Result<(), String> {
 /// Selects the next or the previous of the waiting clients and the nodes, and wraps around.
 fn select_member(lab: &mut Lab, command: Command) {
     let waiting_clients = clients(lab).filter(|client| lab.session().is_waiting(*client));
-    let nodes = lab.scene.nodes.iter().map(|node| node.address);
+    let nodes = lab.snapshot.nodes.iter().map(|node| node.address);
     let members: Vec<Address> = waiting_clients.chain(nodes).collect();
 
     let index = members.iter().position(|member| *member == lab.selected_member()).unwrap_or(0);
     let offset = if command == Command::RIGHT { 1 } else { members.len() - 1 };
-    lab.aim = Selection::Member(members[(index + offset) % members.len()]);
+    lab.selection = Selection::Member(members[(index + offset) % members.len()]);
 }
 
 fn clients(lab: &Lab) -> impl Iterator<Item = Address> {
-    (1..=lab.scene.clients).map(Address::Client)
+    (1..=lab.snapshot.clients).map(Address::Client)
 }
 
 /// Fires the selected member's next timer. Tries the shorter sentence, without the timer's name,

@@ -44,9 +44,9 @@ use crate::tui::lab::lesson_controller::LessonController;
 
 /// Returns the exercise of the run that is on the screen.
 fn shown_exercise(state: &State) -> Option<&LessonController> {
-    state.shown_lab_ref()?.exercise()
+    state.shown_lab_ref()?.exercise.as_deref()
 }
 
 fn shown_exercise_mut(state: &mut State) -> Option<&mut LessonController> {
-    state.shown_lab()?.exercise_mut()
+    state.shown_lab()?.exercise.as_deref_mut()
 }

@@ -19,9 +19,9 @@ use crate::talks::{SavedTalk, TalkPosition};
 use crate::tui::app::state::State;
 use crate::tui::cast::motion;
 use crate::tui::input::action::{Action, TalkAction};
+use crate::tui::lab::PlaybackBounds;
 use crate::tui::lab::incident_player::Page;
-use crate::tui::lab::{Lab, PlaybackBounds};
-use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::talk::presenter::{Presenter, TalkMode};
 
 /// Performs a presenter action, such as going to the talk's next step. While the screen is blanked,
@@ -41,7 +41,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
         }
     }
 
-    let Some(presenter) = state.presenter_mut() else { return };
+    let Some(presenter) = state.presenter.as_deref_mut() else { return };
     match action {
         TalkAction::Next => advance(state),
         TalkAction::Previous => back(state),
@@ -49,8 +49,8 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
         TalkAction::Replay => replay_step(state),
         TalkAction::Resume => resume(state),
         TalkAction::Vote => {
-            if is_at_question(state) && !state.has_overlay() {
-                state.ask(Prompt::text(Ask::VOTE_COUNTS));
+            if is_at_question(state) && !state.overlay.is_some() {
+                state.ask(Prompt::text(PromptPurpose::VOTE_COUNTS));
             }
         }
         TalkAction::Results => {
@@ -63,7 +63,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
 
 /// Advances the slide's animation by `real_us`, but by at most one frame, if it has not ended.
 pub(crate) fn play_slide(state: &mut State, real_us: u64) {
-    if let Some(presenter) = state.presenter_mut()
+    if let Some(presenter) = state.presenter.as_deref_mut()
         && let Some(played_us) = presenter.played_us
     {
         presenter.play_slide(played_us + real_us.min(motion::FRAME_US));
@@ -72,13 +72,13 @@ pub(crate) fn play_slide(state: &mut State, real_us: u64) {
 
 /// Shows the talk again if the speaker has blanked the screen. Returns whether it was blank.
 pub(super) fn unblank(state: &mut State) -> bool {
-    let Some(presenter) = state.presenter_mut() else { return false };
+    let Some(presenter) = state.presenter.as_deref_mut() else { return false };
     std::mem::take(&mut presenter.is_blank)
 }
 
 /// Returns whether the screen shows the run as the talk prepared it, unchanged by the speaker.
 pub(super) fn is_on_script(state: &State) -> bool {
-    let Some(presenter) = state.presenter() else { return false };
+    let Some(presenter) = state.presenter.as_deref() else { return false };
     let Some(lab) = &state.lab else { return false };
     state.is_in_lab() && presenter.is_on_script(lab)
 }
@@ -88,19 +88,22 @@ pub(super) fn is_uncovered(state: &State) -> bool {
     let Some(lab) = &state.lab else { return false };
     let shows_incident_page =
         lab.incident.shown().is_some_and(|player| player.page != Page::Cascade);
-    let shows_other_view =
-        shows_incident_page || lab.details || lab.is_comparing() || lab.viewpoint().is_some();
-    is_on_script(state) && !state.has_overlay() && !shows_other_view
+    let shows_other_view = shows_incident_page
+        || lab.shows_detail_panes
+        || lab.is_comparing()
+        || lab.viewpoint.is_some();
+    is_on_script(state) && !state.overlay.is_some() && !shows_other_view
 }
 
 /// Returns whether the talk is paused at a question.
 pub(super) fn is_at_question(state: &State) -> bool {
-    is_on_script(state) && state.presenter().is_some_and(|presenter| presenter.stop.is_step_start())
+    is_on_script(state)
+        && state.presenter.as_deref().is_some_and(|presenter| presenter.stop.is_step_start())
 }
 
 /// Returns to the talk's current step, unless it is already shown.
 pub(crate) fn resume(state: &mut State) {
-    let Some(stop) = state.presenter().map(|presenter| presenter.stop) else { return };
+    let Some(stop) = state.presenter.as_deref().map(|presenter| presenter.stop) else { return };
     if !is_uncovered(state) && !is_vote_prompt_open(state) {
         jump_to(state, stop);
     }
@@ -108,16 +111,16 @@ pub(crate) fn resume(state: &mut State) {
 
 /// Returns whether the run is still playing towards the point at which the talk pauses next.
 pub(crate) fn is_playing_to_stop(state: &State) -> bool {
-    let bounds = state.lab.as_deref().and_then(Lab::talk_bounds);
+    let bounds = state.lab.as_deref().and_then(|lab| lab.talk_bounds);
     let is_run_playing = bounds.is_some_and(|bounds| bounds.until.is_some());
-    let is_slide_moving = state.presenter().is_some_and(Presenter::is_animating);
+    let is_slide_moving = state.presenter.as_deref().is_some_and(Presenter::is_animating);
     is_run_playing || is_slide_moving
 }
 
 /// Advances the talk to its next pause. If the run is still playing, skips to the end of that
 /// playback instead.
 fn advance(state: &mut State) {
-    let Some(presenter) = state.presenter() else { return };
+    let Some(presenter) = state.presenter.as_deref() else { return };
     let current = presenter.stop;
     if is_playing_to_stop(state) {
         jump_to(state, current);
@@ -126,13 +129,13 @@ fn advance(state: &mut State) {
     } else {
         jump_to(state, current);
         let quit = state.keymap.key(Action::Quit);
-        state.say(format!("End of the talk. Press {quit} to quit."));
+        state.show_toast(format!("End of the talk. Press {quit} to quit."));
     }
 }
 
 /// Goes back to the previous position at which the talk pauses.
 fn back(state: &mut State) {
-    let Some(presenter) = state.presenter() else { return };
+    let Some(presenter) = state.presenter.as_deref() else { return };
     let previous = presenter.talk.before(presenter.stop).unwrap_or(presenter.stop);
     jump_to(state, previous);
 }
@@ -140,7 +143,7 @@ fn back(state: &mut State) {
 /// Replays the talk's current step. If the speaker has changed or left the prepared run, restores
 /// it at the current position instead.
 fn replay_step(state: &mut State) {
-    let Some(stop) = state.presenter().map(|presenter| presenter.stop) else { return };
+    let Some(stop) = state.presenter.as_deref().map(|presenter| presenter.stop) else { return };
     if is_on_script(state) { play(state, stop) } else { jump_to(state, stop) }
 }
 
@@ -152,7 +155,7 @@ pub fn stand(state: &mut State, stop: TalkPosition) {
 /// Shows the run as it is at `stop`, without playing the events that lead there.
 pub(crate) fn jump_to(state: &mut State, stop: TalkPosition) {
     let meter = state.app().meter();
-    let Some(presenter) = state.presenter_mut() else { return };
+    let Some(presenter) = state.presenter.as_deref_mut() else { return };
 
     if let Some(deck) = &mut presenter.deck {
         // Simulate up to the slide. This fails if the user cancels the wait.
@@ -160,9 +163,9 @@ pub(crate) fn jump_to(state: &mut State, stop: TalkPosition) {
         if !is_reached {
             // A talk that has shown no slide yet has none to stay on, so it closes.
             if presenter.slide.is_none() {
-                state.take_presenter();
+                state.presenter.take();
             }
-            return state.say("Stopped.");
+            return state.show_toast("Stopped.");
         }
     }
 
@@ -173,7 +176,7 @@ pub(crate) fn jump_to(state: &mut State, stop: TalkPosition) {
 
 /// Shows a position in the talk, and plays the events or the motion that lead there.
 fn play(state: &mut State, stop: TalkPosition) {
-    let Some(presenter) = state.presenter() else { return };
+    let Some(presenter) = state.presenter.as_deref() else { return };
     if presenter.has_slides() {
         start_slide(state, stop);
     } else {
@@ -187,15 +190,15 @@ fn start_slide(state: &mut State, stop: TalkPosition) {
     if state.app().meter().has_stopped() || state.options.reduced_motion {
         return;
     }
-    if let Some(presenter) = state.presenter_mut() {
+    if let Some(presenter) = state.presenter.as_deref_mut() {
         presenter.play_slide(motion::LEAD_US);
     }
 }
 
 /// Applies a step's commands and plays its run up to `stop`, in a talk without slides.
 fn play_run(state: &mut State, stop: TalkPosition) {
-    let Some(presenter) = state.presenter_mut() else { return };
-    let step_start = TalkPosition::step_start(stop.step_index());
+    let Some(presenter) = state.presenter.as_deref_mut() else { return };
+    let step_start = TalkPosition::step_start(stop.step_index);
     let end_time = presenter.talk.time_at(stop);
     let has_playback = stop.is_step_end() && end_time != presenter.talk.time_at(step_start);
     if !has_playback {
@@ -221,7 +224,7 @@ fn play_run(state: &mut State, stop: TalkPosition) {
 }
 
 fn show_run(state: &mut State, stop: TalkPosition, session: Session, bounds: PlaybackBounds) {
-    let Some(presenter) = state.presenter_mut() else { return };
+    let Some(presenter) = state.presenter.as_deref_mut() else { return };
     let lab = presenter.go_to(stop, session, bounds);
     let progress = presenter.progress();
 
@@ -235,16 +238,16 @@ fn show_run(state: &mut State, stop: TalkPosition, session: Session, bounds: Pla
 /// Saves the talk's progress, for the speaker notes window and for resuming after the process is
 /// killed.
 pub(super) fn save_progress(state: &mut State, progress: &SavedTalk) {
-    let save = state.options.keep_talk;
+    let save = state.options.save_talk;
     if let Err(reason) = save(progress) {
-        state.say(reason);
+        state.show_toast(reason);
     }
 }
 
 /// Pauses the run once playback has reached the talk's current position.
 pub(crate) fn pause_if_reached(state: &mut State) {
-    let State { show: Some(presenter), lab: Some(lab), .. } = state else { return };
-    let Some(until) = lab.talk_bounds().and_then(|bounds| bounds.until) else { return };
+    let State { presenter: Some(presenter), lab: Some(lab), .. } = state else { return };
+    let Some(until) = lab.talk_bounds.and_then(|bounds| bounds.until) else { return };
     let session = lab.session();
     if session.clock() < until || session.in_past() {
         return;
@@ -262,24 +265,24 @@ pub(crate) fn pause_if_reached(state: &mut State) {
 /// Executes a pending command from the speaker notes window. Returns whether there was one.
 #[cfg(feature = "terminal")]
 pub(crate) fn run_notes_command(state: &mut State) -> bool {
-    let take_notes_command = state.options.asked;
+    let take_notes_command = state.options.notes_command;
     let Some(text) = take_notes_command() else { return false };
-    let Some(presenter) = state.presenter() else { return false };
+    let Some(presenter) = state.presenter.as_deref() else { return false };
     match crate::tui::talk::notes_window_commands::parse(&text) {
         Some(action) => perform(state, action),
         None if presenter.answer_count() > 0 => {
             if let Err(reason) = talk_votes::record_votes(state, &text) {
-                state.say(reason);
+                state.show_toast(reason);
             }
         }
-        None => state.say("The notes window sent a command that is not available now."),
+        None => state.show_toast("The notes window sent a command that is not available now."),
     }
     true
 }
 
 /// Ends the talk and saves it as finished, so that it starts from the beginning next time.
 pub(crate) fn leave(state: &mut State) {
-    let Some(presenter) = state.take_presenter() else { return };
+    let Some(presenter) = state.presenter.take() else { return };
     let progress = SavedTalk { is_over: true, ..presenter.progress() };
     save_progress(state, &progress);
 }

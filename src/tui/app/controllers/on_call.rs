@@ -33,7 +33,7 @@ pub(crate) fn open(state: &mut State, number: Option<CaseNumber>, level: Option<
     let (case, read_error) = OnCall::deal(number, level, state.app().top_as(), &state.options);
     state.open_screen(case);
     if let Some(message) = read_error {
-        state.say(message);
+        state.show_toast(message);
     }
 }
 

@@ -21,7 +21,7 @@ use crate::tui::lab::explained::WhyCursor;
 use crate::tui::lab::questions::{Question, Questions};
 
 pub(super) fn is_open(state: &State) -> bool {
-    matches!(state.overlay(), Some(Overlay::Why))
+    matches!(state.overlay.as_ref(), Some(Overlay::Why))
 }
 
 /// Opens the explanation of the selected error or failure, or else of what the lab is showing.
@@ -36,7 +36,7 @@ pub(crate) fn open(state: &mut State) {
     // Skip ahead until a fault that was just injected has had its effect. Do not if there is a
     // stale leader to explain, because it may have stepped down by then.
     let has_stale_leader =
-        Assessment::with_scene(lab.session(), &lab.scene).stale_leader_finding().is_some();
+        Assessment::with_scene(lab.session(), &lab.snapshot).stale_leader_finding().is_some();
     if !has_stale_leader {
         lab.play_out_injection();
     }
@@ -56,17 +56,17 @@ pub(crate) fn open(state: &mut State) {
         let has_explanation = prepare_pages(lab, &subject);
         if !has_explanation {
             lab.running |= lab.why.resumes;
-            return state.say("nothing has gone wrong yet");
+            return state.show_toast("nothing has gone wrong yet");
         }
     }
-    state.set_overlay(Overlay::Why);
+    state.overlay = Some(Overlay::Why);
 }
 
 /// Chooses the panel's pages, and starts on the open one. Returns whether there is anything to
 /// explain. `subject` is what the lab is showing: the events after the latest fault, and a finding.
 fn prepare_pages(lab: &mut Lab, subject: &Subject) -> bool {
     lab.forget_outdated_explanations();
-    let run = Assessment::with_scene(lab.session(), &lab.scene);
+    let run = Assessment::with_scene(lab.session(), &lab.snapshot);
     // If the subject has nothing to show, explain a pending request instead. Do not if the run has
     // a second active fault, which may be what the request is waiting for.
     let has_other_fault = subject.walkthrough.is_some() && run.other_fault().is_some();
@@ -100,16 +100,16 @@ pub(crate) fn open_on_goal(state: &mut State) {
 }
 
 fn forget_causes(lab: &mut Lab) {
-    lab.chains.clear();
+    lab.explanations.clear();
     lab.cancel_analysis();
 }
 
 /// Goes on to the next page, and from the last one to the first.
 fn turn_page(lab: &mut Lab) {
     let questions = &mut lab.why.questions;
-    let old_finding = questions.open_question().map(|question| question.asked.clone());
+    let old_finding = questions.open_question().map(|question| question.finding.clone());
     questions.page = (questions.page + 1) % questions.count();
-    let new_finding = questions.open_question().map(|question| &question.asked);
+    let new_finding = questions.open_question().map(|question| &question.finding);
 
     if new_finding == old_finding.as_ref() {
         lab.why.cursor = WhyCursor::default();
@@ -122,7 +122,8 @@ fn turn_page(lab: &mut Lab) {
 /// Starts the cause analysis for the open page.
 fn analyse_open_page(lab: &mut Lab) {
     lab.why.cursor = WhyCursor::default();
-    let Some(Question { asked, episode }) = lab.why.questions.open_question().cloned() else {
+    let Some(Question { finding: asked, episode }) = lab.why.questions.open_question().cloned()
+    else {
         return forget_causes(lab);
     };
     let Episode { finding, also: related, .. } = episode;
@@ -131,23 +132,23 @@ fn analyse_open_page(lab: &mut Lab) {
     // that the user asked about. Otherwise accept one for the group of related failures.
     let covers_failure = |chain: &Chain| chain.failures.iter().any(|failure| failure.same(&asked));
     let cached_index = lab
-        .chains
+        .explanations
         .iter()
         .position(covers_failure)
-        .or_else(|| lab.chains.iter().position(|chain| chain.finding.same(&finding)));
+        .or_else(|| lab.explanations.iter().position(|chain| chain.finding.same(&finding)));
     match cached_index {
-        Some(index) if !lab.is_analysing() => reuse_chain(lab, index),
-        _ => lab.inquiry = Some(CauseAnalysis::of_episode(lab.session(), &finding, &related)),
+        Some(index) if !lab.analysis.is_some() => reuse_chain(lab, index),
+        _ => lab.analysis = Some(CauseAnalysis::of_episode(lab.session(), &finding, &related)),
     }
 }
 
 /// Moves a cached explanation to the front, and resumes or starts the search for its fix.
 fn reuse_chain(lab: &mut Lab, index: usize) {
-    let chain = lab.chains.remove(index);
+    let chain = lab.explanations.remove(index);
     let finding = chain.finding.clone();
-    lab.chains.insert(0, chain);
+    lab.explanations.insert(0, chain);
 
-    match lab.remedy_search_mut() {
+    match lab.remedy_search.as_mut() {
         Some(search) if search.finding.same(&finding) && search.has_tested_all_fixes() => {
             search.pause(false);
         }
@@ -157,7 +158,7 @@ fn reuse_chain(lab: &mut Lab, index: usize) {
 
 /// Closes the explanation, and resumes the run if that was playing.
 pub(crate) fn close(state: &mut State) {
-    state.clear_overlay();
+    state.overlay = None;
     if let Some(lab) = state.shown_lab() {
         let was_playing = std::mem::take(&mut lab.why.resumes);
         lab.running |= was_playing && !lab.is_in_exercise();
@@ -179,12 +180,12 @@ fn is_outdated(lab: &Lab) -> bool {
         return true;
     }
     // The analysis is still running, or the run has not moved since it was explained.
-    if lab.is_analysing() || lab.is_explained_here() {
+    if lab.analysis.is_some() || lab.is_explained_here() {
         return false;
     }
 
     // Nothing is explained yet, so switch to the run's first finding.
-    let Some(chain) = lab.chains.first() else { return lab.finding_in_question().is_some() };
+    let Some(chain) = lab.explanations.first() else { return lab.finding_in_question().is_some() };
     // A pending request is explained, so switch once it has completed.
     if explain_pending_request::is_of_one(chain) {
         return !pending_request::is_pending(lab, &chain.finding);
@@ -226,7 +227,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             drive_lesson::step(state, Input::Next);
         }
         _ => {
-            state.clear_overlay();
+            state.overlay = None;
             // Enter only closes the panel. Any other command also has its usual effect.
             return command == Command::OPEN;
         }

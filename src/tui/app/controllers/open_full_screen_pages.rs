@@ -24,7 +24,7 @@ use crate::tui::screen_context::startup_options::Start;
 /// earlier.
 pub(crate) fn show(state: &mut State, action: Action) {
     // Esc leads from every tab back to the taxonomy, if the user came from there.
-    let taxonomy = match state.over.take() {
+    let taxonomy = match state.overlay.take() {
         Some(Overlay::Board(board @ Board::Taxonomy(_))) => Some(board),
         Some(Overlay::Board(board)) => put_away(state, board),
         _ => None,
@@ -54,21 +54,21 @@ pub(crate) fn show(state: &mut State, action: Action) {
         }
         _ => Board::Switches(0),
     };
-    state.set_overlay(Overlay::Board(board));
+    state.overlay = Some(Overlay::Board(board));
 }
 
 /// Closes the open full-screen page, and returns to the page that opened it, if any.
 pub(crate) fn go_back(state: &mut State) {
-    let opener = match state.over.take() {
+    let opener = match state.overlay.take() {
         Some(Overlay::Board(board)) => put_away(state, board),
         _ => None,
     };
-    state.over = opener.map(Overlay::Board);
+    state.overlay = opener.map(Overlay::Board);
 }
 
 /// Closes all full-screen pages.
 pub(crate) fn leave(state: &mut State) {
-    while state.has_overlay() {
+    while state.overlay.is_some() {
         go_back(state);
     }
 }
@@ -86,7 +86,7 @@ fn put_away(state: &mut State, board: Board) -> Option<Board> {
 /// Handles a click on a full-screen page. `row` is the index of the clickable row under the
 /// pointer, if any.
 pub(crate) fn click(state: &mut State, row: Option<usize>) {
-    match (&mut state.over, row) {
+    match (&mut state.overlay, row) {
         (Some(Overlay::Board(Board::Taxonomy(taxonomy))), Some(row)) => taxonomy.select(row),
         (Some(Overlay::Board(Board::Switches(_))), _) => leave(state),
         _ => {}
@@ -105,15 +105,15 @@ fn start_run(state: &mut State, start: Result<Start, String>) {
 /// Toggles one of the open run's fault-tolerance mechanisms. `selected` is its index in the list.
 fn toggle_mechanism(state: &mut State, selected: usize) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
-    let Some((switch, was_on)) = lab.scene.switches.get(selected).copied() else { return };
+    let Some((switch, was_on)) = lab.snapshot.switches.get(selected).copied() else { return };
     let new_branch = lab.apply(RunCommand::Set { switch: switch.to_owned(), on: !was_on });
     lab.refresh();
 
     let on_or_off = if was_on { "off" } else { "on" };
     let confirmation = format!("Turned {on_or_off}: {}.", mechanisms::setting_title(switch));
     match new_branch {
-        Some(branch) => state.say(format!("{confirmation} {}", new_branch_message(&branch))),
-        None => state.say(confirmation),
+        Some(branch) => state.show_toast(format!("{confirmation} {}", new_branch_message(&branch))),
+        None => state.show_toast(confirmation),
     }
 }
 
@@ -148,7 +148,7 @@ fn open_cluster_and_inject(state: &mut State, injection: Action) {
 /// Returns `false` if the command is left to the application.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let switches = switch_count(state);
-    let Some(Overlay::Board(board)) = state.overlay_mut() else { return false };
+    let Some(Overlay::Board(board)) = state.overlay.as_mut() else { return false };
     let is_board_command = command.applies_in(board.scope()) && !command.is_global();
 
     match board.handle(command, switches) {
@@ -161,7 +161,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             return false;
         }
         Some(BoardRequest::Nothing) => {}
-        Some(BoardRequest::Notify(message)) => state.say(message),
+        Some(BoardRequest::Notify(message)) => state.show_toast(message),
         Some(BoardRequest::Close) => go_back(state),
         Some(BoardRequest::OpenRun(run)) => start_run(state, run),
         Some(BoardRequest::ToggleMechanism(index)) => toggle_mechanism(state, index),
@@ -172,11 +172,11 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
 
 /// Lets the open full-screen page compute its results until it is time to draw the next frame.
 pub(crate) fn tick(state: &mut State, out_of_time: &mut dyn FnMut() -> bool) {
-    if let Some(Overlay::Board(board)) = state.overlay_mut() {
+    if let Some(Overlay::Board(board)) = state.overlay.as_mut() {
         board.compute_results(out_of_time);
     }
 }
 
 fn switch_count(state: &State) -> usize {
-    state.lab.as_ref().map_or(0, |lab| lab.scene.switches.len())
+    state.lab.as_ref().map_or(0, |lab| lab.snapshot.switches.len())
 }

@@ -26,9 +26,10 @@ use crate::tui::{app, home};
 pub fn list(state: &mut State) {
     // The listing has no way to report a damaged progress file, so check for one here.
     if let Some(message) = state.options.progress_error() {
-        state.say(message);
+        state.show_toast(message);
     }
-    let listed = load_user_lessons::listed(state).chain((state.options.listing)()).collect();
+    let listed =
+        load_user_lessons::listed(state).chain((state.options.list_home_entries)()).collect();
     state.home.listed = Some(listed);
 
     let practice = saved_practice(&state.options);
@@ -80,7 +81,7 @@ pub(crate) fn open_lab(state: &mut State) {
         .as_deref()
         .is_some_and(|lab| lab.user_controls_time() && lab.incident.shown().is_none());
     if has_ordinary_run && !state.is_presenting() {
-        state.place = OpenScreen::Lab;
+        state.open_screen = OpenScreen::Lab;
     } else {
         state.discard_run(State::open_running_cluster);
     }
@@ -119,11 +120,11 @@ pub(crate) fn choose(state: &mut State, index: usize) {
     match entry.target {
         Target::Page(Page::Files) if next_selection.is_none() => {
             let share = state.keymap.key(Action::Share);
-            state.say(format!("You have no files yet. In the lab, {share} saves a run."));
+            state.show_toast(format!("You have no files yet. In the lab, {share} saves a run."));
         }
-        Target::Page(_) if next_selection.is_none() => state.say("This list is empty."),
-        Target::Page(_) => state.place = OpenScreen::Home,
-        Target::Choice(Choice::Return(_)) => state.place = OpenScreen::Lab,
+        Target::Page(_) if next_selection.is_none() => state.show_toast("This list is empty."),
+        Target::Page(_) => state.open_screen = OpenScreen::Home,
+        Target::Choice(Choice::Return(_)) => state.open_screen = OpenScreen::Lab,
         Target::Choice(Choice::FirstRun) => state.discard_run(State::open_running_cluster),
         Target::Choice(Choice::Listed(listed)) => {
             let listed = listed.clone();
@@ -165,19 +166,19 @@ fn open_design(state: &mut State, brief_index: Option<usize>) {
 fn end_talk(state: &mut State) {
     navigate_talk::leave(state);
     state.lab = None;
-    state.place = OpenScreen::Home;
+    state.open_screen = OpenScreen::Home;
 }
 
 /// Shows the list of on-call cases and design briefs.
 pub(in crate::tui::app) fn show_practice(state: &mut State) {
-    state.place = OpenScreen::Home;
+    state.open_screen = OpenScreen::Home;
     list(state);
     select(state, home::initial_selection(Page::Practice, &entries(&state.context())));
 }
 
 /// Opens a lesson or scenario from the home screen's list.
 pub(crate) fn open(state: &mut State, listed: &HomeEntry) {
-    state.open_or_report((state.options.open)(listed.room, &listed.name));
+    state.open_or_report((state.options.open)(listed.kind, &listed.name));
 }
 
 /// Lists the runs and lessons that can be chosen.

@@ -18,7 +18,7 @@ use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, PaletteRequest};
 /// Handles Enter or a click on the result at `index`: submits or completes a setting, carries out a
 /// sentence, opens a place, or performs a command.
 pub(crate) fn choose(state: &mut State, index: usize) {
-    let Some(Overlay::Palette(palette)) = state.overlay() else { return };
+    let Some(Overlay::Palette(palette)) = state.overlay.as_ref() else { return };
     let text = palette.input.value().to_owned();
     let item = palette.found.get(index);
 
@@ -33,7 +33,7 @@ pub(crate) fn choose(state: &mut State, index: usize) {
         return submit_sentence(state, &text);
     }
 
-    let Some(item) = item else { return state.say(NO_MATCH) };
+    let Some(item) = item else { return state.show_toast(NO_MATCH) };
     if let Some(place) = item.place(&state.context()) {
         state.close_overlay();
         open_full_screen_pages::leave(state);
@@ -43,8 +43,8 @@ pub(crate) fn choose(state: &mut State, index: usize) {
     let command = item.command();
     state.close_overlay();
     // A full-screen page takes the command. A prompt is abandoned for it.
-    if !matches!(state.overlay(), Some(Overlay::Board(_))) {
-        state.clear_overlay();
+    if !matches!(state.overlay.as_ref(), Some(Overlay::Board(_))) {
+        state.overlay = None;
     }
     app::perform(state, command);
 }
@@ -53,7 +53,7 @@ pub(crate) fn choose(state: &mut State, index: usize) {
 fn submit_sentence(state: &mut State, text: &str) {
     let is_valid = state.lab.as_ref().is_some_and(|lab| lab.read_sentence(text).is_ok());
     if is_valid {
-        state.clear_overlay();
+        state.overlay = None;
         manual::say(state, text);
     }
 }
@@ -76,7 +76,7 @@ pub(super) fn list_places(state: &mut State) {
 
 /// Completes the name of the first setting from `index` on.
 fn complete(state: &mut State, index: usize) {
-    let Some(Overlay::Palette(palette)) = state.overlay_mut() else { return };
+    let Some(Overlay::Palette(palette)) = state.overlay.as_mut() else { return };
     let Some(item) = palette.found.iter().skip(index).find(|item| item.is_setting()) else {
         return;
     };
@@ -90,14 +90,14 @@ fn complete(state: &mut State, index: usize) {
 
 /// Lists the results for the search's text.
 fn update_results(state: &mut State) {
-    let Some(Overlay::Palette(palette)) = state.overlay() else { return };
+    let Some(Overlay::Palette(palette)) = state.overlay.as_ref() else { return };
     let text = palette.input.value().to_owned();
     let results = match Entry::read(&text) {
         Some(entry) => update_setting_form(state, &entry),
         None => find(state, &text),
     };
 
-    if let Some(Overlay::Palette(palette)) = state.overlay_mut() {
+    if let Some(Overlay::Palette(palette)) = state.overlay.as_mut() {
         palette.found = results;
         palette.selected = 0;
     }
@@ -135,7 +135,7 @@ pub fn find(state: &State, query: &str) -> Vec<Item> {
 
 /// Recalls an earlier setting if the key asks for one. Returns whether it has.
 fn recall(state: &mut State, key: Key) -> bool {
-    let Some(Overlay::Palette(palette)) = state.overlay() else { return false };
+    let Some(Overlay::Palette(palette)) = state.overlay.as_ref() else { return false };
     let text = palette.input.value().to_owned();
     let recalled = match key.code {
         // Further down, the key moves through the results.
@@ -145,7 +145,7 @@ fn recall(state: &mut State, key: Key) -> bool {
     };
     let Some(recalled) = recalled else { return false };
 
-    let Some(Overlay::Palette(palette)) = state.overlay_mut() else { return false };
+    let Some(Overlay::Palette(palette)) = state.overlay.as_mut() else { return false };
     palette.input = Input::from(recalled);
     true
 }
@@ -157,7 +157,7 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
         return update_results(state);
     }
 
-    let Some(Overlay::Palette(palette)) = state.overlay_mut() else { return };
+    let Some(Overlay::Palette(palette)) = state.overlay.as_mut() else { return };
     match palette.handle_key(key) {
         PaletteRequest::Nothing => {}
         PaletteRequest::Close => state.close_overlay(),

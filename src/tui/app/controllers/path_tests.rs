@@ -19,8 +19,8 @@ static SAVED: RefCell<LessonProgress> = RefCell::default();
 /// Starts the program again, with the progress that this test has saved.
 fn reopen(name: &str) -> State {
     let options = Options {
-        kept: |_| Ok(SAVED.with_borrow(Clone::clone)),
-        keep: |_, now| {
+        load_progress: |_| Ok(SAVED.with_borrow(Clone::clone)),
+        save_progress: |_, now| {
             SAVED.with_borrow_mut(|it| it.go_on(now.clone()));
             Ok(())
         },
@@ -183,5 +183,5 @@ fn a_users_own_key_for_a_fault_does_not_skip_the_task() {
     let options = Options { keys, ..Options::default() };
     let mut state = State::new(Start::Lesson("old-value".into()), options).expect("valid keys");
     press(&mut state, "nc");
-    assert!(guide(&state).runs());
+    assert!(guide(&state).lets_time_run());
 }

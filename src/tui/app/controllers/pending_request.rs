@@ -10,7 +10,7 @@ use crate::tui::lab::questions::Questions;
 /// Makes a request that is still waiting the only page of the explanation panel. Returns whether
 /// there is one whose wait needs explaining.
 pub(super) fn open(lab: &mut Lab) -> bool {
-    let open_finding = lab.why.questions.open_question().map(|question| &question.asked);
+    let open_finding = lab.why.questions.open_question().map(|question| &question.finding);
     let oracle_finding = open_finding.filter(|finding| finding.is_from_oracle());
     let Some((chain, brief)) = explain(lab, oracle_finding) else { return false };
 
@@ -19,16 +19,18 @@ pub(super) fn open(lab: &mut Lab) -> bool {
     lab.cancel_analysis();
 
     // This explanation replaces any earlier one of a pending request.
-    lab.chains.retain(|cached| !explain_pending_request::is_of_one(cached));
-    lab.why.briefs.retain(|known| lab.chains.iter().any(|cached| cached.finding == known.finding));
+    lab.explanations.retain(|cached| !explain_pending_request::is_of_one(cached));
+    lab.why
+        .briefs
+        .retain(|known| lab.explanations.iter().any(|cached| cached.finding == known.finding));
     lab.why.briefs.push(Explained::new(lab.session(), chain.finding.clone(), brief));
-    lab.chains.insert(0, chain);
+    lab.explanations.insert(0, chain);
     true
 }
 
 /// Returns whether the request that a finding is about still has no response.
 pub(super) fn is_pending(lab: &Lab, finding: &Finding) -> bool {
-    let mut pending_requests = lab.session().panel().truth().history().open();
+    let mut pending_requests = lab.session().oracles().truth().history().open();
     pending_requests.any(|request| {
         let (client, number) = request.call;
         oracles::Subject::Call(client, number) == finding.subject

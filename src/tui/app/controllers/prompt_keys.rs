@@ -18,7 +18,7 @@ use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::lab::Lab;
-use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::scroll::{self, PAGE_ROWS};
 use crate::tui::{app, incident};
@@ -29,7 +29,7 @@ const INPUT_LEN_MAX: usize = REASON_CHARS_MAX;
 
 /// Handles a command in a list prompt.
 fn handle_list_command(state: &mut State, command: Command) {
-    let Some(Overlay::Prompt(prompt)) = state.overlay_mut() else { return };
+    let Some(Overlay::Prompt(prompt)) = state.overlay.as_mut() else { return };
     let (count, selected) = match prompt {
         Prompt::Branch { items, selected } => (items.len(), selected),
         Prompt::Other { items, selected } => (items.len(), selected),
@@ -38,7 +38,7 @@ fn handle_list_command(state: &mut State, command: Command) {
     let last = count.saturating_sub(1);
 
     match command {
-        Command::BACK | Command::StepBack => state.clear_overlay(),
+        Command::BACK | Command::StepBack => state.overlay = None,
         Command::UP => *selected = selected.saturating_sub(1),
         Command::DOWN => *selected = (*selected + 1).min(last),
         Command::PAGE_UP => *selected = scroll::by(*selected, -PAGE_ROWS, last),
@@ -58,7 +58,7 @@ fn handle_list_command(state: &mut State, command: Command) {
 
 /// Changes the number in the selected row, if the open prompt is the menu of comparisons.
 fn nudge_selected_row(state: &mut State, direction: Direction) {
-    if let Some(Overlay::Prompt(Prompt::Other { items, selected })) = state.overlay()
+    if let Some(Overlay::Prompt(Prompt::Other { items, selected })) = state.overlay.as_ref()
         && let Some(row) = items.get(*selected).cloned()
     {
         what_if::nudge_row(state, &row, direction);
@@ -67,7 +67,7 @@ fn nudge_selected_row(state: &mut State, direction: Direction) {
 
 /// Chooses the item at `index` in the open prompt's list of branches or comparison runs.
 pub(crate) fn choose(state: &mut State, index: usize) {
-    match state.over.take() {
+    match state.overlay.take() {
         Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, index),
         Some(Overlay::Prompt(Prompt::Other { items, .. })) => what_if::choose(state, items, index),
         Some(Overlay::Prompt(Prompt::Variant(digit))) => {
@@ -75,14 +75,14 @@ pub(crate) fn choose(state: &mut State, index: usize) {
                 app::update(state, Action::Inject(digit, variant.letter));
             }
         }
-        other_overlay => state.over = other_overlay,
+        other_overlay => state.overlay = other_overlay,
     }
 }
 
 /// Handles a key press in the open prompt.
 pub(crate) fn handle_key(state: &mut State, key: Key) {
     let command = state.keymap.dialog_command(Scope::Lab, key);
-    let Some(Overlay::Prompt(prompt)) = state.overlay() else { return };
+    let Some(Overlay::Prompt(prompt)) = state.overlay.as_ref() else { return };
     match *prompt {
         Prompt::Variant(digit) => handle_variant_key(state, digit, key.code, command),
         Prompt::Text { .. } => handle_text_key(state, key),
@@ -99,15 +99,15 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
 }
 
 fn handle_text_key(state: &mut State, key: Key) {
-    let Some(Overlay::Prompt(Prompt::Text { ask, input, wrong: error })) = state.overlay_mut()
+    let Some(Overlay::Prompt(Prompt::Text { purpose, input, error })) = state.overlay.as_mut()
     else {
         return;
     };
-    let question = *ask;
+    let question = *purpose;
     match key.code {
         // The lesson is waiting for a reason, so Esc gives an empty one.
-        Code::Esc if question == Ask::Reason => submit(state, question, ""),
-        Code::Esc => state.clear_overlay(),
+        Code::Esc if question == PromptPurpose::Reason => submit(state, question, ""),
+        Code::Esc => state.overlay = None,
         Code::Enter => {
             let answer = input.value().trim().to_owned();
             submit(state, question, &answer);
@@ -136,7 +136,7 @@ fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Optio
         variant = action::menu_variants(digit, state.scenario()).next().map(|(_, first)| first);
     }
     if let Some(variant) = variant {
-        state.clear_overlay();
+        state.overlay = None;
         return app::update(state, Action::Inject(digit, variant.letter));
     }
 
@@ -149,24 +149,24 @@ fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Optio
             let index = *selected;
             choose(state, index);
         }
-        Some(Command::BACK | Command::StepBack) => state.clear_overlay(),
+        Some(Command::BACK | Command::StepBack) => state.overlay = None,
         Some(command @ (Command::HELP | Command::PALETTE)) => app::perform(state, command),
-        _ => state.say("No variant has that letter. Esc cancels."),
+        _ => state.show_toast("No variant has that letter. Esc cancels."),
     }
 }
 
 /// Applies the answer to a text prompt. The prompt stays open if the answer is invalid.
-fn submit(state: &mut State, question: Ask, answer: &str) {
+fn submit(state: &mut State, question: PromptPurpose, answer: &str) {
     let result = match question {
-        Ask::Reason => {
-            state.clear_overlay();
+        PromptPurpose::Reason => {
+            state.overlay = None;
             return drive_lesson::step(state, Input::Reason(answer.to_owned()));
         }
-        Ask::Time => go_to_time(state, answer),
-        Ask::VOTE_COUNTS => talk_votes::record_votes(state, answer),
-        Ask::Seed => match answer.parse::<u64>() {
+        PromptPurpose::Time => go_to_time(state, answer),
+        PromptPurpose::VOTE_COUNTS => talk_votes::record_votes(state, answer),
+        PromptPurpose::Seed => match answer.parse::<u64>() {
             Ok(seed) => {
-                state.clear_overlay();
+                state.overlay = None;
                 return state.discard_run(move |state| restart(state, Some(seed)));
             }
             Err(_) => Err(format!("`{answer}` is not a seed. Enter a whole number, such as 7.")),
@@ -174,16 +174,16 @@ fn submit(state: &mut State, question: Ask, answer: &str) {
     };
 
     match result {
-        Ok(()) => state.clear_overlay(),
+        Ok(()) => state.overlay = None,
         Err(message) => show_error(state, message),
     }
 }
 
 /// Shows an error in the open text prompt, or else as a toast.
 fn show_error(state: &mut State, message: String) {
-    match state.overlay_mut() {
-        Some(Overlay::Prompt(Prompt::Text { wrong: error, .. })) => *error = Some(message),
-        _ => state.say(message),
+    match state.overlay.as_mut() {
+        Some(Overlay::Prompt(Prompt::Text { error, .. })) => *error = Some(message),
+        _ => state.show_toast(message),
     }
 }
 
@@ -233,7 +233,7 @@ pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
             }
         }
     }
-    state.say(format!("Restarted with seed {seed}."));
+    state.show_toast(format!("Restarted with seed {seed}."));
 }
 
 /// Returns a new run of the same scenario, with the same homework, protocol and incident.
@@ -260,6 +260,6 @@ fn fresh_start(lab: &Lab, seed: u64) -> Start {
 /// Switches the open run to its timeline branch at `index`.
 fn choose_branch(state: &mut State, index: usize) {
     let Some(lab) = state.shown_lab() else { return };
-    let branch = lab.go_over(index).to_owned();
-    state.say(format!("Switched to {branch}."));
+    let branch = lab.switch_branch(index).to_owned();
+    state.show_toast(format!("Switched to {branch}."));
 }

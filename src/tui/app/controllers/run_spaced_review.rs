@@ -26,13 +26,13 @@ pub(crate) fn open(state: &mut State) {
     if remaining.is_empty() {
         let nothing_due =
             "nothing is due: a review asks about built-in lessons that you have taken";
-        return state.say(read_error.unwrap_or_else(|| nothing_due.to_owned()));
+        return state.show_toast(read_error.unwrap_or_else(|| nothing_due.to_owned()));
     }
 
     let question_count = remaining.len();
     next_question(state, Review { remaining, of: question_count, ..Review::default() });
     if let Some(message) = read_error {
-        state.say(message);
+        state.show_toast(message);
     }
 }
 
@@ -45,7 +45,7 @@ fn next_question(state: &mut State, mut review: Review) {
         // Skip a question that no longer exists.
         if let Some((tutor, session)) = Tutor::review(review_plan::bank(), topic.question, seed) {
             let mut lab = Lab::new(session, "review".to_owned());
-            lab.guide = Some(Box::new(LessonController::review(topic, tutor, review)));
+            lab.exercise = Some(Box::new(LessonController::review(topic, tutor, review)));
             lab.reset_view();
             return state.open_run(lab);
         }
@@ -71,7 +71,7 @@ pub(crate) fn finish_question(state: &mut State) {
         let mut progress = state.progress(lesson);
         progress.reviewed(key, is_right, (state.options.today)());
         if let Err(reason) = state.options.save_progress(lesson, &progress) {
-            state.say(reason);
+            state.show_toast(reason);
         }
     }
 

@@ -30,7 +30,7 @@ pub(in crate::tui::app) fn open(state: &mut State, stop: Stop) {
     }
 
     if let Err(reason) = state.options.save_progress(PROGRESS_NAME, &stop.progress()) {
-        state.say(reason);
+        state.show_toast(reason);
     }
     state.home.mark_outdated();
 }

@@ -11,7 +11,7 @@ use crate::tui::talk::presenter::{Presenter, TalkMode};
 
 /// Hands the run over to the speaker.
 pub(super) fn begin_experiment(state: &mut State) {
-    let Some(presenter) = state.presenter_mut() else { return };
+    let Some(presenter) = state.presenter.as_deref_mut() else { return };
     presenter.mode = TalkMode::Experiment;
     let has_slides = presenter.has_slides();
     if has_slides {
@@ -22,8 +22,8 @@ pub(super) fn begin_experiment(state: &mut State) {
     if let Some(lab) = &mut state.lab {
         if has_slides {
             // A slide's run often has its clock stopped, and then needs the keys of manual mode.
-            lab.set_talk_bounds(None);
-        } else if let Some(bounds) = lab.talk_bounds_mut() {
+            lab.talk_bounds = None;
+        } else if let Some(bounds) = lab.talk_bounds.as_mut() {
             bounds.until = None;
         }
     }
@@ -32,7 +32,7 @@ pub(super) fn begin_experiment(state: &mut State) {
 }
 
 fn is_experimenting(state: &State) -> bool {
-    state.presenter().is_some_and(|presenter| presenter.mode == TalkMode::Experiment)
+    state.presenter.as_deref().is_some_and(|presenter| presenter.mode == TalkMode::Experiment)
 }
 
 /// Leaves a slide for the ordinary lab. A scenario that a script controls from its start opens in
@@ -51,7 +51,7 @@ fn open_lab(state: &mut State) {
 
 /// Like `open_lab`. If the slide has several runs, opens the first with more than one node.
 pub(crate) fn open_cluster(state: &mut State) {
-    let runs = state.presenter().map_or_default(Presenter::runs_if_several);
+    let runs = state.presenter.as_deref().map_or_default(Presenter::runs_if_several);
     let first_cluster = runs.iter().position(|(_, session)| session.scenario().nodes > 1);
     open_lab(state);
     open_run_of_slide(state, first_cluster.unwrap_or(0));
@@ -59,7 +59,7 @@ pub(crate) fn open_cluster(state: &mut State) {
 
 /// Opens the next of the slide's runs in the lab. Returns whether the slide has several.
 pub(crate) fn open_next_run(state: &mut State) -> bool {
-    let Some(presenter) = state.presenter() else { return false };
+    let Some(presenter) = state.presenter.as_deref() else { return false };
     let runs = presenter.runs_if_several();
     if runs.is_empty() {
         return false;
@@ -73,7 +73,7 @@ fn open_run_of_slide(state: &mut State, index: usize) {
     if !is_experimenting(state) {
         return;
     }
-    let Some(presenter) = state.presenter_mut() else { return };
+    let Some(presenter) = state.presenter.as_deref_mut() else { return };
     let Some((title, session)) = presenter.runs_if_several().get(index).cloned() else { return };
 
     presenter.opened_run = index;
@@ -82,12 +82,12 @@ fn open_run_of_slide(state: &mut State, index: usize) {
     state.open_run(lab);
 
     let offer = offer_of_next_run(state).unwrap_or_default();
-    state.say(format!("This is the run \"{title}\". {offer}"));
+    state.show_toast(format!("This is the run \"{title}\". {offer}"));
 }
 
 /// Says how to get to the slide's next run, if it has several.
 pub(crate) fn offer_of_next_run(state: &State) -> Option<String> {
-    let presenter = state.presenter()?;
+    let presenter = state.presenter.as_deref()?;
     let (title, _) = presenter.runs_if_several().iter().cycle().nth(presenter.opened_run + 1)?;
     let key = state.context().hints().name(Command::OpenLab);
     Some(format!("{key} opens the slide's run \"{title}\"."))
@@ -101,7 +101,7 @@ fn say_how_to_start_clock(state: &mut State) {
     };
     let key = state.context().hints().name(command);
     if !key.is_empty() {
-        state.say(format!("The clock is stopped. Press {key} to start it."));
+        state.show_toast(format!("The clock is stopped. Press {key} to start it."));
     }
 }
 
@@ -112,7 +112,7 @@ pub(crate) fn take_over_run(state: &mut State, command: Command) {
             command,
             Command::BACK | Command::OPEN | Command::Action(Action::Talk(_) | Action::Page(_))
         );
-    let has_slides = state.presenter().is_some_and(Presenter::has_slides);
+    let has_slides = state.presenter.as_deref().is_some_and(Presenter::has_slides);
     if is_for_slide || !has_slides || !is_uncovered(state) {
         return;
     }

@@ -12,7 +12,7 @@ use crate::talks::audience_votes::answer_letter;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::{Code, Key, Modifiers};
-use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::talk::presenter::Presenter;
 
 /// Handles a key during a talk. Returns whether the key was consumed.
@@ -46,7 +46,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
 /// the key was consumed.
 fn handle_key_during_question(state: &mut State, key: Key) -> bool {
     if starts_vote_count(state, key) {
-        state.ask(Prompt::text(Ask::VOTE_COUNTS));
+        state.ask(Prompt::text(PromptPurpose::VOTE_COUNTS));
         prompt_keys::handle_key(state, key);
         return true;
     }
@@ -56,7 +56,7 @@ fn handle_key_during_question(state: &mut State, key: Key) -> bool {
     if looks_like_answer && is_at_question(state) {
         let vote = state.keymap.talk_key(TalkAction::Vote);
         let next = state.keymap.talk_key(TalkAction::Next);
-        state.say(format!(
+        state.show_toast(format!(
             "Vote by show of hands. {vote} counts the votes; {next} shows the answer."
         ));
     }
@@ -65,19 +65,19 @@ fn handle_key_during_question(state: &mut State, key: Key) -> bool {
 
 /// Returns whether `key` is a digit that is pressed at a question.
 fn starts_vote_count(state: &State, key: Key) -> bool {
-    let is_digit = matches!(key.code, Code::Char('0'..='9')) && key.held == Modifiers::NONE;
+    let is_digit = matches!(key.code, Code::Char('0'..='9')) && key.modifiers == Modifiers::NONE;
     is_digit && is_at_question(state)
 }
 
 /// Types pasted text into the prompt for audience vote counts. If the talk is at a question and the
 /// text is a valid set of counts, opens that prompt first. Returns whether the text was consumed.
 pub(crate) fn paste(state: &mut State, text: &str) -> bool {
-    let answer_count = state.presenter().map_or(0, Presenter::answer_count);
-    if !state.has_overlay()
+    let answer_count = state.presenter.as_deref().map_or(0, Presenter::answer_count);
+    if !state.overlay.is_some()
         && is_at_question(state)
         && Votes::default().count(text, answer_count).is_ok()
     {
-        state.ask(Prompt::text(Ask::VOTE_COUNTS));
+        state.ask(Prompt::text(PromptPurpose::VOTE_COUNTS));
     }
     if !is_vote_prompt_open(state) {
         return false;
@@ -105,7 +105,7 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
     }
 
     // Other prompts and text fields keep all keys but those of a presentation remote.
-    if state.has_text_input() || matches!(state.overlay(), Some(Overlay::Prompt(_))) {
+    if state.has_text_input() || matches!(state.overlay.as_ref(), Some(Overlay::Prompt(_))) {
         let is_on_presentation_remote =
             matches!(key.code, Code::PageDown | Code::PageUp | Code::F(_));
         return is_on_presentation_remote && action != TalkAction::Vote;
@@ -115,7 +115,7 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
     // The paging and restart keys are exempt: they always control the talk.
     let has_other_use =
         !matches!(state.keymap.action(key), None | Some(Action::Page(_) | Action::Again));
-    let has_votes = state.presenter().is_some_and(|presenter| presenter.votes().is_some());
+    let has_votes = state.presenter.as_deref().is_some_and(|presenter| presenter.votes().is_some());
     match action {
         TalkAction::Vote => is_uncovered(state) && is_at_question(state),
         TalkAction::Results => is_uncovered(state) && has_votes,
@@ -128,17 +128,18 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
 /// Returns whether the talk is showing a question whose answer is not yet revealed. Returns `false`
 /// while an overlay is open, except for the explanation panel and the share dialog.
 fn has_open_question(state: &State) -> bool {
-    let has_question = state.presenter().is_some_and(|presenter| presenter.answer_count() > 0);
+    let has_question =
+        state.presenter.as_deref().is_some_and(|presenter| presenter.answer_count() > 0);
     let is_unanswered =
         is_at_question(state) || (has_question && is_on_script(state) && is_playing_to_stop(state));
-    is_unanswered && matches!(state.overlay(), None | Some(Overlay::Why | Overlay::Share(_)))
+    is_unanswered && matches!(state.overlay.as_ref(), None | Some(Overlay::Why | Overlay::Share(_)))
 }
 
 /// Returns whether `key` is the letter of an answer option in the talk's current question.
 fn is_answer_letter(state: &State, key: Key) -> bool {
-    let Some(presenter) = state.presenter() else { return false };
+    let Some(presenter) = state.presenter.as_deref() else { return false };
     let Code::Char(letter) = key.code else { return false };
     let mut labels = (0..presenter.answer_count()).map(answer_letter);
-    key.held.without_shift() == Modifiers::NONE
+    key.modifiers.without_shift() == Modifiers::NONE
         && labels.any(|label| label.eq_ignore_ascii_case(&letter))
 }

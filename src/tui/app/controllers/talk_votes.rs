@@ -4,11 +4,14 @@
 use super::navigate_talk::save_progress;
 use crate::talks::Votes;
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 
 /// Returns whether the prompt for entering the audience's vote counts is open.
 pub(crate) fn is_vote_prompt_open(state: &State) -> bool {
-    matches!(state.overlay(), Some(Overlay::Prompt(Prompt::Text { ask: Ask::VOTE_COUNTS, .. })))
+    matches!(
+        state.overlay.as_ref(),
+        Some(Overlay::Prompt(Prompt::Text { purpose: PromptPurpose::VOTE_COUNTS, .. }))
+    )
 }
 
 /// Records the audience vote counts typed into the open prompt, and closes the prompt.
@@ -16,8 +19,11 @@ pub(crate) fn is_vote_prompt_open(state: &State) -> bool {
 /// If the counts are invalid, shows why and returns `false`. A second call then discards them, so
 /// that a speaker who has only a presentation remote can still move on.
 pub(super) fn submit_counts(state: &mut State) -> bool {
-    let Some(Overlay::Prompt(Prompt::Text { ask: Ask::VOTE_COUNTS, input, wrong })) =
-        state.overlay()
+    let Some(Overlay::Prompt(Prompt::Text {
+        purpose: PromptPurpose::VOTE_COUNTS,
+        input,
+        error: wrong,
+    })) = state.overlay.as_ref()
     else {
         return true;
     };
@@ -26,13 +32,13 @@ pub(super) fn submit_counts(state: &mut State) -> bool {
 
     let result = if text.is_empty() || was_rejected { Ok(()) } else { record_votes(state, &text) };
     if let Err(reason) = result {
-        if let Some(Overlay::Prompt(Prompt::Text { wrong: error, .. })) = state.overlay_mut() {
+        if let Some(Overlay::Prompt(Prompt::Text { error, .. })) = state.overlay.as_mut() {
             *error = Some(format!("{reason}. Press the key again to continue without this vote."));
         }
         return false;
     }
 
-    state.clear_overlay();
+    state.overlay = None;
     true
 }
 
@@ -41,14 +47,14 @@ pub(super) fn submit_counts(state: &mut State) -> bool {
 /// # Errors
 /// Returns a message for the user if `text` is invalid.
 pub(crate) fn record_votes(state: &mut State, text: &str) -> Result<(), String> {
-    let Some(presenter) = state.presenter_mut() else { return Ok(()) };
+    let Some(presenter) = state.presenter.as_deref_mut() else { return Ok(()) };
     presenter.count_votes(text)?;
     let progress = presenter.progress();
     let is_first_vote = !presenter.votes().is_some_and(Votes::are_both_in);
 
     state.toast = None;
     if is_first_vote {
-        state.say(
+        state.show_toast(
             "The first vote is recorded and hidden. Discuss with a neighbour, then vote again.",
         );
     }

@@ -21,7 +21,7 @@ pub(crate) fn rerun_with_fix(state: &mut State) {
     // If there is nothing to fix, or the search for this moment has ended without a fix, show the
     // standard defence instead.
     let needs_no_search =
-        lab.has_nothing_to_fix() || (lab.remedy_search().is_some() && lab.is_explained_here());
+        lab.has_nothing_to_fix() || (lab.remedy_search.is_some() && lab.is_explained_here());
     if needs_no_search && !lab.awaits_fix() {
         return show_defence(state);
     }
@@ -49,7 +49,7 @@ fn show_defence(state: &mut State) {
         lab.open_comparison(&defence);
     } else {
         let offer = talk_experiments::offer_of_next_run(state).unwrap_or_default();
-        state.say(format!("{} {offer}", reason.unwrap_or(NO_FIX)).trim_end());
+        state.show_toast(format!("{} {offer}", reason.unwrap_or(NO_FIX)).trim_end());
     }
 }
 
@@ -69,7 +69,7 @@ pub(crate) fn open_wanted_fix(state: &mut State) {
     }
 
     lab.why.wants_fix = false;
-    if lab.remedy_search().is_some_and(|search| search.best.is_some()) {
+    if lab.remedy_search.as_ref().is_some_and(|search| search.best.is_some()) {
         rerun_with_fix(state);
     } else {
         show_defence(state);

@@ -63,12 +63,12 @@ pub(super) fn choose(state: &mut State, items: Vec<RunVariant>, index: usize) {
 
     let is_presenting = state.is_presenting();
     let Some(lab) = &mut state.lab else { return };
-    let Some(variant) = items.get(index) else { return state.say(GONE) };
+    let Some(variant) = items.get(index) else { return state.show_toast(GONE) };
     match lab.open_comparison(variant) {
         // In a talk, play a run whose clock is stopped. Nothing is lost, since the slide can be
         // restored.
         Some(()) => lab.running |= is_presenting && lab.is_in_manual_mode(),
-        None => state.say(GONE),
+        None => state.show_toast(GONE),
     }
 }
 
@@ -84,7 +84,7 @@ pub(super) fn nudge_row(state: &mut State, row: &RunVariant, direction: Directio
     let Some(lab) = state.lab.as_deref() else { return };
     match dial_of_row(lab, row) {
         Some(dial) => turn_dial(state, &dial, direction),
-        None => state.say("This row has no number to change."),
+        None => state.show_toast("This row has no number to change."),
     }
 }
 
@@ -101,11 +101,12 @@ fn turn_dial(state: &mut State, dial: &Dial, direction: Direction) {
     let Some(lab) = &state.lab else { return };
     let Some(turned) = lab.turned(dial, direction) else {
         let adjective = if direction == Direction::Smaller { "smaller" } else { "larger" };
-        return state.say(format!("The run accepts nothing {adjective} than {}.", dial.setting()));
+        return state
+            .show_toast(format!("The run accepts nothing {adjective} than {}.", dial.setting()));
     };
     let is_incident = lab.incident.shown().is_some();
 
-    state.clear_overlay();
+    state.overlay = None;
     if is_incident {
         reopen_incident_with(state, turned);
     } else {
@@ -115,7 +116,7 @@ fn turn_dial(state: &mut State, dial: &Dial, direction: Direction) {
 
 fn reopen_incident_with(state: &mut State, dial: Dial) {
     let Some(lab) = &state.lab else { return };
-    let Some(changed) = lab.incident_with(dial) else { return state.say(GONE) };
+    let Some(changed) = lab.incident_with(dial) else { return state.show_toast(GONE) };
     replace_changed_run(state, changed);
 }
 
@@ -124,7 +125,7 @@ pub(crate) fn open_incident_what_if(state: &mut State, what_ifs: &[usize]) {
     let Some(lab) = &mut state.lab else { return };
     let changed = match lab.incident_what_if(what_ifs) {
         Some(Ok(changed)) => changed,
-        Some(Err(error)) => return state.say(format!("These cannot be combined: {error}")),
+        Some(Err(error)) => return state.show_toast(format!("These cannot be combined: {error}")),
         None => return,
     };
     let can_discard = lab.has_earlier() && !lab.has_unsaved_actions();
@@ -153,9 +154,9 @@ fn compare_with(state: &mut State, dial: Dial) {
         dial.partner.as_ref().map(|partner| format!("{} also needs {partner}.", dial.setting()));
     let is_opened = lab.compare_dial(dial).is_some();
     if !is_opened {
-        state.say(GONE);
+        state.show_toast(GONE);
     } else if let Some(note) = partner_note {
-        state.say(note);
+        state.show_toast(note);
     }
 }
 
@@ -206,7 +207,7 @@ pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
         Some(()) => {
             lab.running |= lab.is_in_manual_mode() && (is_presenting || lab.follows_script());
         }
-        None => state.say(GONE),
+        None => state.show_toast(GONE),
     }
 }
 
@@ -215,7 +216,7 @@ fn close_search_and_overlay_beneath(state: &mut State) {
     if open_explanation::is_open(state) {
         open_explanation::close(state);
     }
-    state.clear_overlay();
+    state.overlay = None;
 }
 
 /// Replaces the open run with the other run of its comparison.
@@ -237,11 +238,11 @@ pub(crate) fn repair(state: &mut State) {
             // The incident's own screen reports the repair. A toast is needed only if the user has
             // left that screen for the lab (the incident is parked).
             if is_parked {
-                state.say(message);
+                state.show_toast(message);
             }
         }
-        Some(Err(Obstacle::UnderWay)) => state.say("That repair is under way already."),
-        Some(Err(Obstacle::Stated(reason))) => state.say(reason),
+        Some(Err(Obstacle::UnderWay)) => state.show_toast("That repair is under way already."),
+        Some(Err(Obstacle::Stated(reason))) => state.show_toast(reason),
         None => {}
     }
 }
@@ -264,10 +265,10 @@ fn replace_run(state: &mut State, changed: Lab) -> bool {
 pub(super) fn open_changed_run(state: &mut State, changed: Lab, message: &str) {
     let keeps_earlier_run = replace_run(state, changed);
     if !keeps_earlier_run {
-        return state.say(message);
+        return state.show_toast(message);
     }
     let back = state.keymap.key(Action::Back);
-    state.say(format!("{message} {back} returns to the earlier one."));
+    state.show_toast(format!("{message} {back} returns to the earlier one."));
 }
 
 /// Returns to the run that the open one was changed from. Asks first if that would lose anything.
@@ -284,5 +285,5 @@ fn restore_earlier_run(state: &mut State) {
         state.lab = lab.take_earlier();
     }
     state.after_run_changed();
-    state.say("This is the run from before the change.");
+    state.show_toast("This is the run from before the change.");
 }

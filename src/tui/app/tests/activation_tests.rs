@@ -15,7 +15,7 @@ fn events(session: &Session, since: Instant) -> Vec<Event<'_>> {
         let is_own = matches!(
             record.what,
             EventKind::Injected(_)
-                | EventKind::Pulled { .. }
+                | EventKind::PrimitiveApplied { .. }
                 | EventKind::Healed(_)
                 | EventKind::Corrupted { .. }
                 | EventKind::Fired { .. }

@@ -60,7 +60,7 @@ fn an_election_takes_about_ten_steps_and_each_is_told() {
     let (mut told, mut positions) = (String::new(), Vec::new());
     while run.lab().leader().is_none() {
         run.press(".");
-        positions.push(run.lab().session().position().moves);
+        positions.push(run.lab().session().position().steps);
         told.extend(run.screen((80, 24)).lines().nth(21).map(|line| format!("{line}\n")));
         assert!(positions.len() <= 12, "{told}");
     }
@@ -71,11 +71,11 @@ fn an_election_takes_about_ten_steps_and_each_is_told() {
     }
     for position in positions.into_iter().rev().skip(1) {
         run.press(",");
-        assert_eq!(run.lab().session().position().moves, position);
+        assert_eq!(run.lab().session().position().steps, position);
     }
-    let before = run.lab().session().position().moves;
+    let before = run.lab().session().position().steps;
     run.press(">");
-    assert_eq!(run.lab().session().position().moves, before + 1);
+    assert_eq!(run.lab().session().position().steps, before + 1);
 }
 
 #[test]
@@ -100,14 +100,15 @@ fn the_first_minute_has_no_traps() {
     let mut reached: Vec<Option<Address>> = Vec::new();
     for _ in 0..5 {
         input(&mut run.state, Code::Right);
-        assert!(!reached.contains(&run.lab().aimed()));
-        reached.push(run.lab().aimed());
+        assert!(!reached.contains(&run.lab().target_node()));
+        reached.push(run.lab().target_node());
     }
     for _ in 0..2 {
         run.press("1");
         run.advance(1_000);
     }
-    let down = run.lab().scene.nodes.iter().filter(|it| it.life == ProcessState::Down).count();
+    let down =
+        run.lab().snapshot.nodes.iter().filter(|it| it.process_state == ProcessState::Down).count();
     assert_eq!(down, 2, "the second key press finds a running node");
     run.press(" w");
     assert!(!run.lab().running);

@@ -123,10 +123,10 @@ fn check_labels(run: &Run<'_>) -> usize {
     let (screen, topic) = (Screen::of(run, USUAL), run.summary(|it| it.topic));
     let lab = run.state.lab.as_deref().expect("an open run");
     let (session, since) =
-        (lab.session(), Instant(lab.scene.now.0.saturating_sub(Span::secs(1).0)));
+        (lab.session(), Instant(lab.snapshot.now.0.saturating_sub(Span::secs(1).0)));
     // For each word, the different labels that it may be part of.
     let mut allowed: BTreeMap<String, BTreeSet<_>> = BTreeMap::new();
-    for path in travelling(session, &lab.scene, since) {
+    for path in travelling(session, &lab.snapshot, since) {
         let is_open = !matches!(path.end, End::Arrived { .. })
             && topic.is_some_and(|it| is_about(session, &path, it));
         let names = session
@@ -168,7 +168,7 @@ fn watch(run: &mut Run<'_>, seconds: usize) -> f64 {
             {
                 assert_eq!(followed, shown, "{}\n{}", run.name, Screen::of(run, USUAL).text());
             }
-            [Headline::shown(it).says.concat(), topic::sentence(it).unwrap_or_default()]
+            [Headline::shown(it).explanation.concat(), topic::sentence(it).unwrap_or_default()]
         }));
         labelled.extend((frame % 3 == 0).then(|| check_labels(run) > 0));
     }
@@ -213,7 +213,7 @@ fn every_healthy_protocol_has_something_to_watch_and_is_not_changed_by_that() {
             labelled > if name.starts_with("gossip") { 0.0 } else { 0.3 },
             "{name}: {labelled}"
         );
-        unwatched.advance_to(run.lab().scene.now, u64::MAX);
+        unwatched.advance_to(run.lab().snapshot.now, u64::MAX);
         assert_eq!(unwatched.digest(), run.lab().session().digest(), "{name}");
     }
 }
@@ -281,7 +281,7 @@ fn a_stalled_protocol_says_who_waits_for_what() {
     for name in SCENARIOS[..11].iter().filter(|it| **it != "paxos-steady") {
         let mut run = Run::open(name, 1, &mut tally);
         for node in 1..=3 {
-            run.lab().aim = Selection::Member(Address::Node(node));
+            run.lab().selection = Selection::Member(Address::Node(node));
             run.press("1");
         }
         let film = run.film(20, USUAL);
@@ -358,7 +358,7 @@ fn three_faults_keep_their_cards_and_their_lanes_under_a_load_spike() {
 fn a_lagging_validator_says_so_and_is_no_second_proposer() {
     let mut tally = Tally::default();
     let mut run = Run::open("tendermint-steady", 1, &mut tally);
-    let node = run.lab().aimed().expect("a target");
+    let node = run.lab().target_node().expect("a target");
     run.perform(&[("8c", 1_000)]);
     for _ in 0..20 {
         run.advance(37);
@@ -376,7 +376,7 @@ fn outcome_senders(run: &mut Run<'_>, seconds: usize) -> BTreeSet<Address> {
     for _ in 0..seconds * SECOND {
         run.play_frame();
         senders.extend(run.summary(|it| {
-            let (report, session) = (it.focus?.report()?, it.moment.session);
+            let (report, session) = (it.focus?.report()?, it.view.session);
             let (TurningPointKind::Concludes { commits }, Topic::Request(client, serial)) =
                 (report.turn, it.shot()?.topic())
             else {

@@ -94,7 +94,7 @@ fn random_keys_give_a_run_that_can_be_saved() {
         saved_runs += 1;
         let mut saved =
             Session::new(read_scenario(name, &text).unwrap_or_else(|it| panic!("{it}")), 1);
-        saved.advance_to(session.clock(), session.position().moves);
+        saved.advance_to(session.clock(), session.position().steps);
         assert_eq!(saved.digest(), session.digest(), "{seed}: {text}");
     }
     assert!(saved_runs > 50, "{saved_runs}");
@@ -138,7 +138,7 @@ fn a_saved_script_has_no_line_that_does_nothing() {
                 input(&mut run.state, if key == '\n' { Code::Enter } else { Code::Char(key) });
             }
             tick(&mut run.state, 200_000, &mut || true);
-            run.state.over = None;
+            run.state.overlay = None;
         }
         let text = run.lab().session().to_script_file();
         comments += text.matches("This did nothing").count();

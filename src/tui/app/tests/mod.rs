@@ -144,8 +144,8 @@ impl<'a> Run<'a> {
         let lab = self.lab();
         let (before, nodes) = (lab.faults.len(), lab.session().scenario().nodes);
         if other > 0 {
-            let default = lab.aimed().map_or(0, Address::index) as u16;
-            lab.aim = Selection::Member(Address::Node((default + other) % nodes + 1));
+            let default = lab.target_node().map_or(0, Address::index) as u16;
+            lab.selection = Selection::Member(Address::Node((default + other) % nodes + 1));
         }
         let message = lab.inject(variant);
         lab.refresh();
@@ -157,7 +157,7 @@ impl<'a> Run<'a> {
     }
 
     fn aim_at(&mut self, node: u16) {
-        self.lab().aim = Selection::Member(Address::Node(node));
+        self.lab().selection = Selection::Member(Address::Node(node));
     }
 
     fn heal(&mut self) {
@@ -197,7 +197,7 @@ impl<'a> Run<'a> {
 
     fn check_why(&mut self) {
         super::update(&mut self.state, Action::Why);
-        while self.lab().why.is_waiting || self.lab().inquiry.is_some() {
+        while self.lab().why.is_waiting || self.lab().analysis.is_some() {
             super::tick(&mut self.state, 0, &mut || true);
         }
         if self.lab().selected_sentence().is_some() {
@@ -208,7 +208,7 @@ impl<'a> Run<'a> {
         println!("== {}\n{}", self.name, frame.text());
         frame.check_why(&Assessment::of(self.lab().session()), &mut found);
         self.report(found, &frame);
-        (self.state.over, self.lab().helps) = (None, None);
+        (self.state.overlay, self.lab().remedy_search) = (None, None);
     }
 
     fn report(&mut self, found: Contradictions, frame: &Frame) {

@@ -26,7 +26,7 @@ impl Run<'_> {
     fn settle(&mut self) {
         while self.state.is_busy() && !self.lab().running {
             app::tick(&mut self.state, 0, &mut || true);
-            self.lab().helps = None;
+            self.lab().remedy_search = None;
         }
     }
 
@@ -44,11 +44,11 @@ impl Run<'_> {
     fn stray(&mut self, millis: u64, draw: u64) {
         self.go_to(millis - 100 - draw % 900);
         self.act(Action::Why);
-        self.state.over = None;
+        self.state.overlay = None;
         self.act(Action::Details);
         self.go_to(millis + draw % 3 * 700);
         self.act(Action::Why);
-        self.state.over = None;
+        self.state.overlay = None;
         self.act(Action::Details);
         self.go_to(millis);
     }
@@ -59,7 +59,9 @@ impl Run<'_> {
         let Some(Explained { brief, .. }) = lab.explanation() else { return };
         let (run, blames) = (Assessment::of(lab.session()), lab.attribution.blames());
         let Some(reruns) = &brief.reruns else { return };
-        for named in lab.chains[0].faults.iter().filter(|it| it.confirmed == Confirmed::ButFor) {
+        for named in
+            lab.explanations[0].faults.iter().filter(|it| it.confirmed == Confirmed::ButFor)
+        {
             assert_ne!(blames.get(&named.fault), Some(&Blame::NotACause), "{name}: {brief:#?}");
         }
         let count = match reruns.harm {
@@ -85,7 +87,7 @@ impl Run<'_> {
         if !page.is_empty() {
             self.act(Action::Details);
         }
-        let counts = self.state.over.is_some().then(|| Frame::of(&self.state, (120, 60)).text());
+        let counts = self.state.overlay.is_some().then(|| Frame::of(&self.state, (120, 60)).text());
         [lanes, brief.unwrap_or_default(), page, counts.unwrap_or_default()]
     }
 }
@@ -116,7 +118,7 @@ fn compare_routes(seeds: impl Iterator<Item = u64>, faults: u64) {
             let mut run = Run::open(scenario(seed), seed, &mut tally);
             let mut now = 2_000;
             for step in 0..faults {
-                run.lab().aim = Selection::Member(Address::Node(1 + (draw(step) % 3) as u16));
+                run.lab().selection = Selection::Member(Address::Node(1 + (draw(step) % 3) as u16));
                 // The first is a crash. Overloads take too long to rerun this often.
                 run.inject(variants[(step.min(1) * draw(10 + step) % 8) as usize], 0);
                 if step == 1 && draw(20) % 2 == 0 {
@@ -187,9 +189,9 @@ fn leaving_an_explanation_resumes_only_a_run_that_was_playing() {
     for was_playing in [true, false] {
         run.lab().running = was_playing;
         app::update(&mut run.state, Action::Why);
-        assert!(!run.lab().running && run.state.over.is_some());
+        assert!(!run.lab().running && run.state.overlay.is_some());
         app::input(&mut run.state, Code::Esc);
-        assert!(run.state.over.is_none());
+        assert!(run.state.overlay.is_none());
         assert_eq!(run.lab().running, was_playing);
     }
 }
@@ -199,9 +201,9 @@ fn the_keys_of_a_hint_to_heal_do_heal() {
     for selected in [1, 2] {
         let mut tally = Tally::default();
         let mut run = Run::open("steady", 1, &mut tally);
-        run.lab().aim = Selection::Member(Address::Node(2));
+        run.lab().selection = Selection::Member(Address::Node(2));
         run.inject(default_variants()[0], 0);
-        run.lab().aim = Selection::Member(Address::Node(selected));
+        run.lab().selection = Selection::Member(Address::Node(selected));
         run.advance(100);
         let text = Frame::of(&run.state, (120, 36)).text();
         let hint = text.lines().find_map(|row| row.split_once("Heal")).expect("a hint").0;

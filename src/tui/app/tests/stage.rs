@@ -15,9 +15,9 @@ use crate::tui::app::draw::draw;
 use crate::tui::app::{input, tick};
 use crate::tui::input::{Event, Mouse};
 use crate::tui::lab::Lab;
+use crate::tui::overview::details::VIEWS;
 use crate::tui::overview::side_by_side;
 use crate::tui::screen_context::with_run_view;
-use crate::tui::views::VIEWS;
 use crate::tui::views::view_inputs::{Drawn, Selection};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -70,7 +70,7 @@ impl Screen {
 }
 
 fn fault_colour() -> Option<Color> {
-    Theme::default().ink(StyleRole::Active).fg
+    Theme::default().style(StyleRole::Active).fg
 }
 
 /// Presses keys in a scenario, and returns the screen some milliseconds later.
@@ -86,17 +86,19 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
     let (lab, screen) = (run.state.lab.as_ref().expect("an open run"), Screen::of(run, size));
     let (session, text) = (lab.session(), screen.text());
     let context = format!("{} at {size:?}\n{text}", run.name);
-    for node in &lab.scene.nodes {
+    for node in &lab.snapshot.nodes {
         let card = screen.text_in(screen.card(node.address));
-        let role = match node.life {
-            ProcessState::Up => session.scenario().protocol.entry().words.role(node.glance.role),
+        let role = match node.process_state {
+            ProcessState::Up => {
+                session.scenario().protocol.entry().terminology.role(node.status.role)
+            }
             ProcessState::Paused => "PAUSED",
             ProcessState::Down => "CRASHED",
         };
         // A lagging validator's own idea of whose turn it is does not count.
         let is_lagging = session.facts().leadership == Leadership::Rotating
-            && node.life == ProcessState::Up
-            && lab.scene.nodes.iter().any(|it| it.glance.leader != node.glance.leader);
+            && node.process_state == ProcessState::Up
+            && lab.snapshot.nodes.iter().any(|it| it.status.leader != node.status.leader);
         let has_role = card.contains(&role[..role.len().min(4)])
             || is_lagging && ["vali", "prop", "lead"].iter().any(|it| card.contains(it));
         assert!(card.contains(&format!("{} ", node.address)) && has_role, "{context}");
@@ -106,8 +108,9 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
         let is_named = names.iter().any(|name| card.contains(name));
         assert!(is_named || !is_hit || *stage == crate::lab::FaultStatus::Healed, "{context}");
     }
-    let is_counted = (1..lab.scene.clients).any(|more| text.contains(&format!("+{more} client")));
-    assert!(lab.scene.clients == 0 || text.contains("c1 ") || is_counted, "{context}");
+    let is_counted =
+        (1..lab.snapshot.clients).any(|more| text.contains(&format!("+{more} client")));
+    assert!(lab.snapshot.clients == 0 || text.contains("c1 ") || is_counted, "{context}");
     if let Some(Body::Table(table)) = run.summary(|it| it.diagram.clone()).map(|it| it.body) {
         let is_whole = table.columns.iter().all(|column| text.contains(&column.heading));
         assert!(is_whole || text.contains(" more column"), "{context}");
@@ -118,7 +121,7 @@ fn check_all(variants: &[&'static Variant]) {
     let mut tally = Tally::default();
     for (name, variant) in share(in_every_protocol(variants)) {
         let mut run = Run::open(name, 1, &mut tally);
-        if run.lab().scene.nodes.len() <= 7 && run.inject(variant, 0) {
+        if run.lab().snapshot.nodes.len() <= 7 && run.inject(variant, 0) {
             run.advance(613);
             for size in [(80, 24), USUAL] {
                 check_cards(&run, size);
@@ -222,9 +225,9 @@ fn a_lie_has_the_faults_colour_and_shows_its_value() {
     let mut run = Run::open("pbft-steady", 1, &mut tally);
     run.press("6c");
     let is_proposed = |lab: &Lab| {
-        lab.scene.flights.iter().any(|it| {
+        lab.snapshot.flights.iter().any(|it| {
             it.sent_at > lab.faults[0].0.at
-                && (lab.session().facts().proposal)(&it.detail).is_some()
+                && (lab.session().facts().proposal)(&it.summary).is_some()
         })
     };
     while !is_proposed(run.lab()) {
@@ -308,7 +311,10 @@ fn the_cards_the_fault_keys_and_the_hint_can_be_clicked() {
         };
         click(&mut run, size, "n4 follower");
         click(&mut run, size, "1 crash-stop");
-        assert_eq!((class(&mut run), run.lab().scene.nodes[3].life), ('1', ProcessState::Down));
+        assert_eq!(
+            (class(&mut run), run.lab().snapshot.nodes[3].process_state),
+            ('1', ProcessState::Down)
+        );
         click(&mut run, size, "0 heal");
         run.advance(500);
         (run.state.toast, run.lab().event) = (None, None);

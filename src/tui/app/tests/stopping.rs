@@ -40,11 +40,11 @@ fn press_and_stop(state: &mut State, meter: &Meter, key: Code) -> bool {
 #[ignore = "slow"]
 fn a_stopped_key_changes_neither_a_lesson_nor_its_progress() {
     static SAVES: AtomicUsize = AtomicUsize::new(0);
-    let keep = |_: &str, _: &_| {
+    let save_progress = |_: &str, _: &_| {
         SAVES.fetch_add(1, Ordering::Relaxed);
         Ok(())
     };
-    let options = Options { keep, reduced_motion: true, ..Options::default() };
+    let options = Options { save_progress, reduced_motion: true, ..Options::default() };
     let start = || Start::Lesson(LESSONS[0].0.to_owned());
     let (mut stopped, meter) = open(start(), options);
     let (mut undisturbed, _) =

@@ -53,9 +53,10 @@ fn phase(state: &State) -> Phase {
 /// Returns the violation that the headline's latest step tells.
 fn told_violation(lab: &Lab) -> Option<Finding> {
     let session = lab.session();
-    let scene = &session.scene();
-    let standing = &session.active_findings();
-    let run = RunView { session, scene, standing, faults: &session.faults(), chains: &[] };
+    let snapshot = &session.snapshot();
+    let active_findings = &session.active_findings();
+    let run =
+        RunView { session, snapshot, active_findings, faults: &session.faults(), chains: &[] };
     let told = lab.summary(&run).narration?;
     let Progress::StepsShown(count @ 1..) = told.progress else { return None };
     match &told.walkthrough.events[count - 1].fact {
@@ -166,7 +167,7 @@ fn check_stale_write(session: &Session, finding: &Finding, screen: &Screen) {
     // The old primary has held back the last write that it handled.
     let held = records(session).rev().find_map(|record| match record.what {
         EventKind::Delivered { detail, .. } if record.who == Some(sender) => {
-            let Op::Write { value, .. } = detail.asks()? else { return None };
+            let Op::Write { value, .. } = detail.requested_op()? else { return None };
             let next = session.record(EventId(record.id.0 + 1))?;
             (next.what == EventKind::Noted(ProtocolEvent::Stored { epoch })).then_some(value)
         }
@@ -190,7 +191,7 @@ fn check_bad_read(session: &Session, finding: &Finding, screen: &Screen) {
         assert_eq!(told, write.name, "{}", screen.text);
         screen.has(&format!("{} reads {},", read.client, read.name));
     }
-    for other in (1..=session.scene().clients).map(Address::Client) {
+    for other in (1..=session.snapshot().clients).map(Address::Client) {
         let has_arrow = screen.text.contains(&format!("{other}: "));
         assert!(other == read.client || !has_arrow, "{}", screen.text);
     }
@@ -209,7 +210,7 @@ fn index_in_log(session: &Session, node: Address, call: CallId) -> Option<u64> {
             index = None;
         }
     }
-    let length = session.scene().nodes[node.index()].glance.length;
+    let length = session.snapshot().nodes[node.index()].status.length;
     index.filter(|index| *index <= length)
 }
 
@@ -221,7 +222,7 @@ fn check_lost_write(session: &Session, finding: &Finding, screen: &Screen) {
     let Success { client, name, .. } = success(session, ack).expect("it was confirmed");
     screen.has(&format!("{client} was told that {name} was written"));
     screen.has(&format!("{client} wrote {name}"));
-    for node in &session.scene().nodes {
+    for node in &session.snapshot().nodes {
         let mark = match index_in_log(session, node.address, call) {
             Some(index) => format!("entry {index}: {name} "),
             None => format!("lacks {name} "),

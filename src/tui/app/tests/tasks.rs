@@ -67,7 +67,7 @@ impl Learner {
     }
 
     fn lesson(&self) -> &LessonController {
-        self.lab().guide.as_deref().expect("a lesson is open")
+        self.lab().exercise.as_deref().expect("a lesson is open")
     }
 
     fn phase(&self) -> Phase {
@@ -304,7 +304,7 @@ fn every_built_in_exercise_with_a_goal_is_a_task() {
     let mut with_goal = BTreeSet::new();
     for (name, _) in &lessons::LESSONS[lessons::COURSE..] {
         let lesson = lessons::find(name).expect("it is built in").expect("it is valid");
-        if lesson.beats.iter().any(|step| matches!(step, LessonStep::Do(_))) {
+        if lesson.steps.iter().any(|step| matches!(step, LessonStep::Do(_))) {
             with_goal.insert(*name);
         }
     }
@@ -357,7 +357,7 @@ fn corrupt_nodes(session: &Session, key: u64) -> usize {
     }
     let is_corrupt = |item: &(u64, u64)| item.0 == key && !written.contains(item);
     let mut count = 0;
-    for node in session.scene().nodes {
+    for node in session.snapshot().nodes {
         let report = session.inspect(node.address, 100).expect("it is a node").report;
         count += usize::from(report.store.iter().any(is_corrupt));
     }

@@ -39,7 +39,7 @@ type Expected = (Proof, &'static str, &'static str);
 #[rustfmt::skip]
 fn expected(scenario: &str) -> (Expected, Expected, &'static str) {
     use Proof::{Client, Decision, Note, Violation};
-    let gives_up = Client(|it| matches!(it, ClientReport::GaveUp { .. }));
+    let gives_up = Client(|it| matches!(it, ClientReport::Abandoned { .. }));
     let stops = (gives_up, "gives up", "Stopped, but safe");
     let forks = (Violation("agreement"), "decides", "Unsafe: two honest nodes");
     let tolerates = |proof, words| (proof, words, "Tolerated");
@@ -69,7 +69,7 @@ fn expected(scenario: &str) -> (Expected, Expected, &'static str) {
         "three-phase-commit" => (
             (Decision(|it| matches!(it, D::Terminates { .. })), "PreCommit", "Safe, and keys are unlocked"),
             (Violation("AC1 agreement"), "and commits", "Unsafe: a transaction"), "keys stay locked"),
-        "gossip" => (tolerates(Note(|it| matches!(it, P::Holds(_))), "All 66 running"),
+        "gossip" => (tolerates(Note(|it| matches!(it, P::ValueStored(_))), "All 66 running"),
             (Violation("integrity"), "forged value", "Unsafe: a false value"), "no false value"),
         "swim" => (tolerates(Note(|it| *it == P::Trusts(Address::Node(1))), "no member suspects n1"),
             (Violation("accuracy"), "n1 dead", "Unsafe: a live node"), "no live node is declared dead"),
@@ -144,7 +144,7 @@ impl<'a> Run<'a> {
 
     /// Agrees to lose the run, if the lab asks.
     pub(super) fn confirm(&mut self) {
-        if self.state.over.is_some() {
+        if self.state.overlay.is_some() {
             input(&mut self.state, Code::Enter);
         }
     }
@@ -205,7 +205,7 @@ fn follow(name: &str, seed: u64, (hesitation, is_real_time): (usize, bool)) {
     let mut run = Run::fresh(name, seed, &mut tally);
     if is_real_time {
         run.press("-");
-        while run.lab().pace.within(1_000_000).0 < 1_000_000 {
+        while run.lab().speed.within(1_000_000).0 < 1_000_000 {
             run.press("+");
         }
     }
@@ -253,7 +253,7 @@ fn every_protocol_has_lab_experiments_that_its_cluster_accepts() {
             1,
         );
         let tour = ProtocolExperiments::offered(&session).expect(entry.name);
-        assert!(entry.judged.contains(&&*tour.guarantee), "{name}");
+        assert!(entry.properties.contains(&&*tour.guarantee), "{name}");
         for it in tour.lab_experiments() {
             assert!(
                 it.pattern.follows(&it.fault) && session.refusal(&it.fault).is_none(),
@@ -288,7 +288,7 @@ fn a_fault_by_hand_is_told_like_the_lab_experiment() {
     for (name, nodes, keys, is_beyond) in share(cases.to_vec()) {
         let mut run = Run::open(name, 1, &mut tally);
         for node in nodes {
-            run.lab().aim = Selection::Member(Address::Node(*node));
+            run.lab().selection = Selection::Member(Address::Node(*node));
             run.press(keys);
         }
         run.press(" ");
@@ -393,7 +393,7 @@ fn the_first_hint_is_a_digit_and_esc_resets_only_a_chosen_target() {
         assert_eq!(run.read()[1], "1");
         run.press(keys);
         input(&mut run.state, Code::Esc);
-        assert_eq!(run.state.place, place);
+        assert_eq!(run.state.open_screen, place);
     }
 }
 

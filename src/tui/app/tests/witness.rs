@@ -108,8 +108,9 @@ impl Witness {
                 self.fault(*id).healed.get_or_insert(record.at);
                 return;
             }
-            (EventKind::Pulled { fault, lever: primitive }, _) => {
-                let nodes = primitive.held().unwrap_or_default().iter().filter(|it| it.is_node());
+            (EventKind::PrimitiveApplied { fault, primitive }, _) => {
+                let nodes =
+                    primitive.targets().unwrap_or_default().iter().filter(|it| it.is_node());
                 if matches!(**primitive, FaultPrimitive::Lie { .. }) {
                     self.byzantine.extend(nodes.clone());
                 }
@@ -128,15 +129,17 @@ impl Witness {
             }
         }
         match (&record.what, record.who) {
-            (EventKind::Life(ProcessState::Up), Some(node)) => drop(self.stopped.remove(&node)),
-            (EventKind::Life(state), Some(node)) => {
+            (EventKind::StateChanged(ProcessState::Up), Some(node)) => {
+                drop(self.stopped.remove(&node))
+            }
+            (EventKind::StateChanged(state), Some(node)) => {
                 self.stopped.insert(node, *state);
                 self.leaders.retain(|it| *it != node || *state != ProcessState::Down);
             }
             (EventKind::Fired { timer: "attempt timeout" }, Some(Address::Client(_))) => {
                 self.attempt_timeouts.push(record.at);
             }
-            (EventKind::Client(ClientReport::Judged { node, healthy: false, .. }), _) => {
+            (EventKind::Client(ClientReport::HealthChanged { node, healthy: false, .. }), _) => {
                 self.acting_on(*node).for_each(|fault| fault.has_alert = true);
             }
             (EventKind::Client(report), Some(Address::Client(_))) => self.on_report(record, report),
@@ -163,7 +166,7 @@ impl Witness {
                 return self.requests.push(Request { id: call, op, began: record.at, end: None });
             }
             ClientReport::Returned { call, outcome, .. } => (call, Some(outcome)),
-            ClientReport::GaveUp { call, .. } => (call, None),
+            ClientReport::Abandoned { call, .. } => (call, None),
             _ => return,
         };
         let place = self.open.remove(&call.key()).expect("a request ends once");
@@ -178,7 +181,7 @@ impl Witness {
             }
             ProtocolEvent::Role { .. } => drop(self.leaders.remove(&node)),
             ProtocolEvent::Suspects(of)
-            | ProtocolEvent::Buries(of)
+            | ProtocolEvent::DeclaredDead(of)
             | ProtocolEvent::Accuses { culprit: of, .. }
                 if !self.faults.values().any(is_faulty) =>
             {

@@ -63,7 +63,7 @@ impl ClassTour {
             return vec![Request::Close, Request::Path(Stop::LastLesson)];
         }
         *self = ClassTour::at(self.position() + 1);
-        let save_progress = &context.options.keep;
+        let save_progress = &context.options.save_progress;
         match save_progress(PROGRESS_NAME, &Stop::Class(self.position()).progress()) {
             Ok(()) => Vec::new(),
             Err(reason) => say(reason),

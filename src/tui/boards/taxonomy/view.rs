@@ -183,7 +183,7 @@ impl Taxonomy {
             format!(" {} ", english::capitalised(&description.term().name))
         };
         let block = Block::bordered().border_type(BorderType::Rounded).title(title);
-        block.border_style(theme.ink(StyleRole::Active)).render(area, buf);
+        block.border_style(theme.style(StyleRole::Active)).render(area, buf);
         prose.draw(inner, buf);
     }
 
@@ -214,14 +214,14 @@ pub(super) fn draw_nested(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    put(buf, area, 0, "EACH MODEL INCLUDES THOSE INSIDE IT", theme.ink(StyleRole::Title));
+    put(buf, area, 0, "EACH MODEL INCLUDES THOSE INSIDE IT", theme.style(StyleRole::Title));
     let (_, mut frame) = split_top(area, 1);
     let side_margin = Margin::new(box_size.inset(), 0);
     for (index, description) in DESCRIPTIONS.iter().enumerate().take(NESTED_CLASS_COUNT) {
         let is_selected = selected == Some(index);
         let style = if is_selected { StyleRole::Active } else { StyleRole::Border };
         let block = Block::bordered().border_type(BorderType::Rounded);
-        block.border_style(theme.ink(style)).render(frame, buf);
+        block.border_style(theme.style(style)).render(frame, buf);
 
         let (top, inside) = split_top(frame, box_size.inset());
         let label_area = top.inner(side_margin);
@@ -229,7 +229,7 @@ pub(super) fn draw_nested(
         if box_size == BoxSize::Tall {
             let [behaviour, _] = description.behaviour;
             label(theme, is_selected, name, &[], label_area.width).draw(label_area, buf);
-            put(buf, label_area, 1, &format!(" {behaviour}"), theme.ink(StyleRole::Muted));
+            put(buf, label_area, 1, &format!(" {behaviour}"), theme.style(StyleRole::Muted));
         } else {
             label(theme, is_selected, name, &description.behaviour, label_area.width)
                 .draw(label_area, buf);
@@ -251,7 +251,7 @@ pub(super) fn draw_others(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    put(buf, area, 0, "ALSO SEEN IN PRODUCTION", theme.ink(StyleRole::Title));
+    put(buf, area, 0, "ALSO SEEN IN PRODUCTION", theme.style(StyleRole::Title));
     let others = DESCRIPTIONS.iter().enumerate().skip(NESTED_CLASS_COUNT);
     for (row_area, (index, description)) in area.rows().skip(1).zip(others) {
         let name = format!(" {} {:<11}", description.digit, description.class().title());

@@ -20,9 +20,9 @@ const FUNCTION_KEYS: u8 = 24;
 pub(super) fn normalize(key: Key) -> Key {
     match key.code {
         Code::Char('\r' | '\n') => Key { code: Code::Enter, ..key },
-        Code::Char(c) if key.held.shift => {
+        Code::Char(c) if key.modifiers.shift => {
             let upper = c.to_uppercase().next().unwrap_or(c);
-            Key { code: Code::Char(upper), held: key.held.without_shift() }
+            Key { code: Code::Char(upper), modifiers: key.modifiers.without_shift() }
         }
         _ => key,
     }
@@ -32,29 +32,29 @@ pub(super) fn normalize(key: Key) -> Key {
 /// `Ctrl+R`, `←`.
 pub fn parse(text: &str) -> Option<Key> {
     let mut name = text;
-    let mut held = Modifiers::NONE;
+    let mut modifiers = Modifiers::NONE;
     // Strip each modifier. A `-` or `+` with nothing after it is the key itself, as in `ctrl-+`.
     while let Some((modifier, remainder)) = name.split_once(['-', '+'])
         && !remainder.is_empty()
     {
         match modifier.to_lowercase().as_str() {
-            "ctrl" | "control" => held.control = true,
-            "alt" => held.alt = true,
-            "shift" => held.shift = true,
-            "cmd" => held.command = true,
+            "ctrl" | "control" => modifiers.control = true,
+            "alt" => modifiers.alt = true,
+            "shift" => modifiers.shift = true,
+            "cmd" => modifiers.command = true,
             _ => return None,
         }
         name = remainder;
     }
 
     let code = if let Ok(character) = name.chars().exactly_one() {
-        key_by_character(character, held)?
+        key_by_character(character, modifiers)?
     } else {
         let name = name.to_lowercase();
-        held.shift |= name == "backtab";
+        modifiers.shift |= name == "backtab";
         key_by_name(&name)?
     };
-    Some(normalize(Key { code, held }))
+    Some(normalize(Key { code, modifiers }))
 }
 
 /// Returns the key that one character names. After a modifier, as in `Ctrl-R`, its case is ignored.
@@ -105,7 +105,7 @@ fn function_key(name: &str) -> Option<Code> {
 }
 
 /// Formats a key for display: `Space`, `Ctrl-p`, `Shift-Tab`, `←`.
-pub(super) fn display_name(Key { code, held }: Key) -> String {
+pub(super) fn display_name(Key { code, modifiers }: Key) -> String {
     let name = match code {
         Code::Char(' ') => "Space".to_owned(),
         Code::Char(c) => c.to_string(),
@@ -118,10 +118,10 @@ pub(super) fn display_name(Key { code, held }: Key) -> String {
         Code::F(number) => format!("F{number}"),
         code => format!("{code:?}"),
     };
-    let control = if held.control { "Ctrl-" } else { "" };
-    let alt = if held.alt { "Alt-" } else { "" };
-    let shift = if held.shift { "Shift-" } else { "" };
-    let command = if held.command { "Cmd-" } else { "" };
+    let control = if modifiers.control { "Ctrl-" } else { "" };
+    let alt = if modifiers.alt { "Alt-" } else { "" };
+    let shift = if modifiers.shift { "Shift-" } else { "" };
+    let command = if modifiers.command { "Cmd-" } else { "" };
     [control, alt, shift, command, &name].concat()
 }
 
@@ -188,7 +188,7 @@ mod tests {
 
     #[test]
     fn keys_parse_in_common_notations() {
-        let control = |c| Key { code: Code::Char(c), held: Modifiers::CONTROL };
+        let control = |c| Key { code: Code::Char(c), modifiers: Modifiers::CONTROL };
         for text in ["ctrl-r", "ctrl+r", "Ctrl-R", "Ctrl+r", "control-r"] {
             assert_eq!(parse(text), Some(control('r')), "{text}");
         }

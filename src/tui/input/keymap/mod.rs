@@ -169,7 +169,7 @@ impl Keymap {
     /// unless the combination has its own binding, because some remotes send Shift-F5 for F5.
     pub(crate) fn talk_action(&self, key: impl Into<Key>) -> Option<TalkAction> {
         let key = normalize(key.into());
-        let unshifted = Key { held: key.held.without_shift(), ..key };
+        let unshifted = Key { modifiers: key.modifiers.without_shift(), ..key };
         let mut bindings = self.bound_to(key).chain(self.bound_to(unshifted));
         bindings.find_map(|binding| match binding.command {
             Command::Action(Action::Talk(action)) => Some(action),
@@ -193,7 +193,7 @@ impl Keymap {
         if self.is_bound(key) {
             return key;
         }
-        match (key.code, key.held) {
+        match (key.code, key.modifiers) {
             (Code::Char('h'), Modifiers::CONTROL) => Code::Backspace.into(),
             // Windows reports AltGr as Ctrl plus Alt. Many layouts need it for characters such as
             // `[`.
@@ -248,7 +248,7 @@ impl Keymap {
         let Some(binding) = self.bindings.iter().find(|binding| binding.command == command) else {
             return String::new();
         };
-        match (binding.key.code, binding.key.held) {
+        match (binding.key.code, binding.key.modifiers) {
             (Code::PageDown, Modifiers::NONE) => "PgDn".to_owned(),
             (Code::PageUp, Modifiers::NONE) => "PgUp".to_owned(),
             _ => self.display(binding.key),
@@ -406,12 +406,12 @@ mod tests {
     #[test]
     fn shift_is_the_same_from_every_terminal() {
         let keymap = Keymap::default();
-        for held in [Modifiers::NONE, Modifiers::SHIFT] {
-            assert_eq!(keymap.action(Key { code: Code::Char('?'), held }), Some(Action::Help));
+        for modifiers in [Modifiers::NONE, Modifiers::SHIFT] {
+            assert_eq!(keymap.action(Key { code: Code::Char('?'), modifiers }), Some(Action::Help));
         }
-        let back = Key { code: Code::Tab, held: Modifiers::SHIFT };
+        let back = Key { code: Code::Tab, modifiers: Modifiers::SHIFT };
         assert_eq!(keymap.action(back), Some(Action::PreviousPane));
-        let shouted = Key { code: Code::Char('q'), held: Modifiers::SHIFT };
+        let shouted = Key { code: Code::Char('q'), modifiers: Modifiers::SHIFT };
         assert_eq!(keymap.action(shouted), None);
     }
 

@@ -107,7 +107,7 @@ impl File<'_> {
         };
         let offset = self.find_quoted(cursor, name);
         match parse(name) {
-            Some(Key { code: Code::Char('c'), held: Modifiers::CONTROL }) => {
+            Some(Key { code: Code::Char('c'), modifiers: Modifiers::CONTROL }) => {
                 Err(self.error_at(offset, "`ctrl-c` always quits".to_owned(), "another key"))
             }
             Some(key) => Ok(KeyInFile { key, offset }),

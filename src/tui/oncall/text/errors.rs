@@ -29,7 +29,8 @@ pub(super) fn describe(debrief: &Debrief) -> Vec<String> {
     for error in errors.take(case.answers.len()) {
         let text = sentence(&assessment, error, &case.situation);
         // Replace addresses with the names on the dashboard, such as `db.1` and "the monitor".
-        sentences.push(node_names.tell(&text).replace(&MONITOR.to_string(), "the monitor"));
+        sentences
+            .push(node_names.substitute_names(&text).replace(&MONITOR.to_string(), "the monitor"));
     }
     if sentences.is_empty() {
         sentences.push("None that the lab can name.".to_owned());

@@ -62,7 +62,7 @@ impl Event {
 /// Builds the fault, error and failure sections for a causal chain. Without a chain, describes the
 /// run's latest faults instead.
 pub(super) fn sections(lab: &Lab, chain: Option<&Chain>) -> [Section; 3] {
-    let run = Assessment::with_scene(lab.session(), &lab.scene);
+    let run = Assessment::with_scene(lab.session(), &lab.snapshot);
     [
         Section { label: "FAULT", style: StyleRole::Active, content: fault(lab, chain) },
         Section { label: "ERROR", style: StyleRole::Error, content: error(lab, &run, chain) },
@@ -100,7 +100,7 @@ fn fault(lab: &Lab, chain: Option<&Chain>) -> Content {
 
 /// Returns whether reruns are still confirming the chain.
 const fn is_confirming_cause(lab: &Lab) -> bool {
-    lab.inquiry.is_some()
+    lab.analysis.is_some()
 }
 
 fn blames(chain: &Chain, fault: &Fault) -> bool {

@@ -17,7 +17,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the page's rows, each with its style.
 pub(super) fn rows(context: &Context<'_>, lab: &Lab, width: usize) -> Vec<(StyleRole, String)> {
-    let chain = lab.chains.first();
+    let chain = lab.explanations.first();
     let mut paragraphs: Vec<Paragraph> =
         sections(lab, chain).into_iter().flat_map(section_paragraphs).collect();
     if let Some(chain) = chain {
@@ -86,7 +86,7 @@ fn conclusion(lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
     }
     paragraphs.push(Paragraph::new(StyleRole::Text, ""));
 
-    let is_analysis_done = lab.inquiry.is_none();
+    let is_analysis_done = lab.analysis.is_none();
     // While reruns are in progress, say how the cause was found only if a fault is blamed already.
     if is_analysis_done || !chain.faults.is_empty() {
         let reruns = lab.explanation().and_then(|explanation| explanation.brief.reruns.as_ref());
@@ -105,24 +105,25 @@ fn conclusion(lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
 
 /// Lists the fixes found so far.
 fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
-    if lab.inquiry.is_some() {
+    if lab.analysis.is_some() {
         return Vec::new();
     }
     if explain_pending_request::is_of_one(chain) {
         let text = "Fixes can be tested once the pending request has finished.";
         return vec![Paragraph::new(StyleRole::Muted, text)];
     }
-    let Some(search) = lab.remedy_search().filter(|search| search.finding.same(&chain.finding))
+    let Some(search) =
+        lab.remedy_search.as_ref().filter(|search| search.finding.same(&chain.finding))
     else {
         return Vec::new();
     };
-    let has_tested_all_fixes = search.is_known();
+    let has_tested_all_fixes = search.has_tested_all_fixes();
     if !has_tested_all_fixes {
         let text = "Looking for a fix: each rerun changes one setting.";
         return vec![Paragraph::new(StyleRole::Muted, text)];
     }
 
-    let helpful_changes = &search.said;
+    let helpful_changes = &search.summary;
     let mut paragraphs = Vec::new();
     if helpful_changes.is_empty() {
         paragraphs.push(Paragraph::new(StyleRole::Muted, NO_FIX));
@@ -137,7 +138,7 @@ fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
     }
     // Add a paragraph on the failure's probability over time only if it rose sharply at some
     // moment, because the paragraph offers a key that jumps there.
-    if let Some((text, Some(_steepest_rise))) = &search.odds {
+    if let Some((text, Some(_steepest_rise))) = &search.failure_probability {
         let key = context.keymap.key(Action::NextMilestone);
         paragraphs
             .push(Paragraph::new(StyleRole::Text, format!("{text} Press {key} to go there.")));

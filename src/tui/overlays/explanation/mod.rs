@@ -91,7 +91,7 @@ fn draw_title(lab: &Lab, canvas: &mut Canvas<'_>) {
 /// Says which of several runs or pages is shown, or else names the protocol.
 fn subtitle(lab: &Lab, max_width: usize) -> String {
     // If a lesson shows two or more runs side by side, say that this page is about the first.
-    if let Some((_, run_names)) = lab.exercise().and_then(|exercise| exercise.beside())
+    if let Some((_, run_names)) = lab.exercise.as_deref().and_then(|exercise| exercise.beside())
         && let [first, _, ..] = &run_names[..]
     {
         let with_name = format!("In the first run, {first}");
@@ -118,10 +118,10 @@ fn waiting_notice(lab: &Lab) -> Option<String> {
 
 /// Says which reruns are in progress.
 fn progress(lab: &Lab) -> Option<String> {
-    let (task, Progress { done, of: total }) = if let Some(analysis) = &lab.inquiry {
+    let (task, Progress { done, of: total }) = if let Some(analysis) = &lab.analysis {
         ("Confirming the cause", analysis.progress())
     } else {
-        let search = lab.remedy_search().filter(|search| !search.is_known())?;
+        let search = lab.remedy_search.as_ref().filter(|search| !search.has_tested_all_fixes())?;
         ("Testing fixes", search.progress())
     };
     let afterwards = if lab.why.wants_fix { ". The best fix will open." } else { "" };
@@ -239,12 +239,12 @@ fn conclusion(context: &Context<'_>, lab: &Lab) -> Vec<(StyleRole, String)> {
     }
 
     let Some(explanation) = lab.explanation() else { return paragraphs };
-    if lab.inquiry.is_none() {
+    if lab.analysis.is_none() {
         paragraphs.push((StyleRole::Text, explanation.brief.confirmation.clone()));
     }
     if let Some(progress) = progress(lab) {
         paragraphs.push((StyleRole::Muted, progress));
-    } else if let Some(search) = lab.remedy_search()
+    } else if let Some(search) = lab.remedy_search.as_ref()
         && search.finding.same(&explanation.finding)
         && let Some(fix) = describe_fix(context, lab, search)
     {
@@ -270,7 +270,7 @@ fn describe_fix(
         };
         return Some((StyleRole::Leader, text));
     }
-    if let Some(helpful_change) = search.said.first() {
+    if let Some(helpful_change) = search.summary.first() {
         return Some((StyleRole::Leader, helpful_change.clone()));
     }
     // Do not say that no fix was found if the lab is about to suggest a defence, because the two
@@ -393,9 +393,9 @@ mod tests {
             app::tick(&mut state, 0, &mut || true);
         }
         let lab = state.lab.as_ref().expect("a run is open");
-        let search = lab.helps.as_ref().expect("clients noticed");
-        assert!(!search.said.is_empty(), "{search:?}");
-        assert!(search.best.is_some(), "{:?}", search.said);
+        let search = lab.remedy_search.as_ref().expect("clients noticed");
+        assert!(!search.summary.is_empty(), "{search:?}");
+        assert!(search.best.is_some(), "{:?}", search.summary);
         app::update(&mut state, Action::Remedy);
         let lab = state.lab.as_ref().expect("another run is open");
         assert!(lab.running && lab.session.clock() == crate::sim::Instant::ZERO);

@@ -16,14 +16,15 @@ use crate::tui::widgets::assessment_text;
 /// Returns a line such as "none so far", or `None` if something has failed. `is_contained` is
 /// whether the page shows a mechanism that contained the error.
 pub(super) fn line(lab: &Lab, is_contained: bool) -> Option<String> {
-    let run = Assessment::with_scene(lab.session(), &lab.scene);
+    let run = Assessment::with_scene(lab.session(), &lab.snapshot);
     // A run without clients has nobody to see a failure, so a violation counts as one there.
     if run.failure().is_some() || (!run.cluster.has_clients && run.violation().is_some()) {
         return None;
     }
 
     // A recap page retells the run so far and explains no finding, so the chain does not apply.
-    let chain = if lab.why.questions.open_recap().is_some() { None } else { lab.chains.first() };
+    let chain =
+        if lab.why.questions.open_recap().is_some() { None } else { lab.explanations.first() };
     // A contained error masks the fault only if no harm is going on.
     let is_harmless = Verdict::of(&run, None).is_some_and(|verdict| verdict.outcome.is_calm());
     Some(content(&run, chain, is_contained && is_harmless).heading)
@@ -88,7 +89,7 @@ fn has_repeated_work(run: &Assessment<'_>, chain: Option<&Chain>) -> bool {
 /// Returns whether a chain's finding is an error that a mechanism contained, and that is over.
 fn shows_containment(run: &Assessment<'_>, chain: &Chain) -> bool {
     let finding = &chain.finding;
-    let is_active = run.session.panel().stands(finding.property, finding.subject);
+    let is_active = run.session.oracles().is_active(finding.property, finding.subject);
     !is_active && finding.grade == Severity::Deviation && !chain.containment.is_empty()
 }
 

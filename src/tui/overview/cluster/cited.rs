@@ -78,7 +78,7 @@ fn describe_involvement(session: &Session, citation: &Citation, node: &NodeSnaps
 /// Returns whether a node has the entry that was first committed in a slot. Returns `None` if the
 /// node is down or has been Byzantine, or if the oracles have no record of the slot or of the node.
 fn has_committed_entry(session: &Session, node: &NodeSnapshot, slot: u64) -> Option<bool> {
-    let ground_truth = session.panel().truth();
+    let ground_truth = session.oracles().truth();
     if node.is_crashed() || !ground_truth.was_never_byzantine(node.address) {
         return None;
     }

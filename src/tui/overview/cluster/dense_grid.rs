@@ -53,7 +53,7 @@ pub struct Square {
     category: Category,
     pub glyph: char,
     /// The description of this node state in the legend, such as "crashed".
-    pub means: &'static str,
+    pub legend: &'static str,
 }
 
 /// Determines a glyph's colour, and its order in the legend.
@@ -69,12 +69,12 @@ enum Category {
 }
 
 impl Square {
-    const fn new(category: Category, glyph: char, means: &'static str) -> Square {
-        Square { category, glyph, means }
+    const fn new(category: Category, glyph: char, legend: &'static str) -> Square {
+        Square { category, glyph, legend }
     }
 
     /// Returns the theme style in which to draw the glyph.
-    pub const fn ink(self) -> StyleRole {
+    pub const fn style(self) -> StyleRole {
         match self.category {
             Category::Prominent => StyleRole::Title,
             Category::Good => StyleRole::Leader,
@@ -121,7 +121,7 @@ impl Squares {
                 Some(Body::Curve(curve)) => curve.marks.clone(),
                 _ => Vec::new(),
             },
-            is_leaderless: are_equals(&run.scene.nodes),
+            is_leaderless: are_equals(&run.snapshot.nodes),
             newest_version: summary.assessment.cluster.newest_update,
             leader: summary.leaders().first().map(|node| node.address),
             suspected: suspected.collect(),
@@ -172,7 +172,7 @@ impl Squares {
         let status = node.status();
         if Some(node.address) == self.leader {
             Square::new(Category::Prominent, '●', "leader")
-        } else if status.role.leads() {
+        } else if status.role.is_leading() {
             Square::new(Category::Bad, '●', "stale leader")
         } else if status.leader.is_none() {
             Square::new(Category::Muted, '□', "without a leader")
@@ -296,8 +296,8 @@ fn draw_legend(rows: &mut RowAllocator, frame: &mut Frame<'_>) {
     let counts = Squares::of(frame.summary).counts(&frame.scene().nodes);
     let items = counts.iter().map(|(square, count)| {
         vec![
-            (square.ink(), square.glyph.to_string()),
-            (StyleRole::Muted, format!(" {count} {}", square.means)),
+            (square.style(), square.glyph.to_string()),
+            (StyleRole::Muted, format!(" {count} {}", square.legend)),
         ]
     });
     let measure = |item: &Spans| (LEGEND_GAP, spans::width(item));
@@ -326,14 +326,14 @@ fn draw_diagram_text(diagram: &Diagram, rows: &mut RowAllocator, frame: &mut Fra
 /// hidden.
 fn draw_grid(area: Rect, frame: &mut Frame<'_>) -> Vec<Rect> {
     let run = frame.run();
-    let nodes = &run.scene.nodes;
-    let zones = zones(run.scene);
+    let nodes = &run.snapshot.nodes;
+    let zones = zones(run.snapshot);
     let Layout { cell, zone_boxes } = Layout::find(&zones, area);
     let largest_zone = zones.iter().map(|zone| zone.nodes.len()).max().unwrap_or(0);
     let failed_domains = fences::failed_domains(run);
 
     // A cell of one column has no room for walls.
-    let shows_walls = cell.width > 1 && nodes.len() * run.scene.links.len() <= WALL_STEPS_MAX;
+    let shows_walls = cell.width > 1 && nodes.len() * run.snapshot.links.len() <= WALL_STEPS_MAX;
     let painter = NodePainter {
         squares: Squares::of(frame.summary),
         partition: if shows_walls { Partition::of(run) } else { Partition::default() },
@@ -380,7 +380,7 @@ impl NodePainter {
     fn draw(&self, node: &NodeSnapshot, slot: Rect, canvas: &mut Canvas<'_>) -> Rect {
         let square = self.squares.square(node);
         let is_target = self.target == Some(node.address);
-        let glyph_style = if is_target { StyleRole::Selection } else { square.ink() };
+        let glyph_style = if is_target { StyleRole::Selection } else { square.style() };
         let mut end = canvas.glyph(slot.x, slot.y, square.glyph, glyph_style);
         if self.cell_width >= NAMED_WIDTH {
             let name_style = if is_target { StyleRole::Selection } else { StyleRole::Muted };
@@ -397,7 +397,7 @@ impl NodePainter {
         // In a cell of two columns, the mark would overwrite the right wall.
         let has_room_for_mark = self.cell_width > 2 || !is_partitioned;
         if self.squares.has_hidden_fault(node) && has_room_for_mark {
-            end = canvas.glyph(end.min(last_column), slot.y, FAULTY.glyph, FAULTY.ink());
+            end = canvas.glyph(end.min(last_column), slot.y, FAULTY.glyph, FAULTY.style());
         }
         Rect { width: end - slot.x, ..slot }
     }

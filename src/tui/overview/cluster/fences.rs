@@ -57,7 +57,7 @@ struct FenceBuilder<'a> {
 
 impl FenceBuilder<'_> {
     fn wall(&self, side: &[Address]) -> Fence {
-        let total = self.run.scene.nodes.len();
+        let total = self.run.snapshot.nodes.len();
         let minority = format!("minority: {} of {total}", side.len());
         let half = format!("partition: {} of {total}", side.len());
         let labels: &[&str] = match side.len() {
@@ -102,7 +102,7 @@ impl FenceBuilder<'_> {
         let Some(clients_card) = card_of(Address::Client(1)) else { return Vec::new() };
         nodes
             .iter()
-            .filter(|node| clients(run.scene).any(|client| can_reach(run, client, **node)))
+            .filter(|node| clients(run.snapshot).any(|client| can_reach(run, client, **node)))
             .filter_map(|node| card_of(*node))
             .map(|node_card| (clients_card, node_card))
             .take(GATES_MAX)
@@ -113,7 +113,7 @@ impl FenceBuilder<'_> {
 /// Returns whether a client's messages can reach a node. They cannot if the link is cut, or if an
 /// omission fault drops every message on it.
 fn can_reach(run: &RunView<'_>, client: Address, node: Address) -> bool {
-    let mut links = run.scene.links.iter().filter(|link| link.from == client && link.to == node);
+    let mut links = run.snapshot.links.iter().filter(|link| link.from == client && link.to == node);
     !links.any(|link| {
         let fault = run.faults.iter().find(|(fault, _)| fault.id == link.fault);
         let spec = fault.map(|(fault, _)| &fault.spec);
@@ -132,10 +132,10 @@ pub(super) fn failed_domains(run: &RunView<'_>) -> Vec<FailedDomain> {
     let mut failed = Vec::new();
     for fault in unhealed_faults(run) {
         let Some((domain, name)) = failure_domain(run.session, fault) else { continue };
-        let located = run.scene.nodes.iter().zip(run.scene.places.iter());
+        let located = run.snapshot.nodes.iter().zip(run.snapshot.locations.iter());
         let inside = located.filter(|(_, location)| location.is_in(domain, &name));
         failed.push(FailedDomain {
-            name: format!("{} {name}", domain.word()),
+            name: format!("{} {name}", domain.name()),
             nodes: inside.map(|(node, _)| node.address).collect(),
         });
     }
@@ -198,7 +198,7 @@ fn describe_one_way(one_way: &OneWay) -> Vec<String> {
 /// Describes a partition with two sides, of which `side` is not the larger.
 fn describe_split(run: &RunView<'_>, side: &[Address]) -> Vec<String> {
     let group = names(side, NAMES_MAX);
-    let others = run.scene.nodes.len() - side.len();
+    let others = run.snapshot.nodes.len() - side.len();
     let minority = if side.len() > 1 && side.len() < others { ", a minority," } else { "" };
     let verb = english::agree(side.len(), "is", "are");
 
@@ -211,17 +211,17 @@ fn describe_split(run: &RunView<'_>, side: &[Address]) -> Vec<String> {
 /// Returns a sentence, with a leading space, on which sides the clients reach. It may be empty.
 fn describe_clients(run: &RunView<'_>, side: &[Address]) -> String {
     let reaches_only_side = |client: &Address| {
-        let mut nodes = run.scene.nodes.iter().map(|node| node.address);
+        let mut nodes = run.snapshot.nodes.iter().map(|node| node.address);
         nodes.all(|node| can_reach(run, *client, node) == side.contains(&node))
     };
-    let confined: Vec<Address> = clients(run.scene).filter(reaches_only_side).collect();
+    let confined: Vec<Address> = clients(run.snapshot).filter(reaches_only_side).collect();
     if !confined.is_empty() {
         return format!(" Clients on that side: {}.", names(&confined, NAMES_MAX));
     }
 
     let all_reach_side =
-        clients(run.scene).all(|client| side.iter().all(|node| can_reach(run, client, *node)));
-    if all_reach_side && run.scene.clients > 0 {
+        clients(run.snapshot).all(|client| side.iter().all(|node| can_reach(run, client, *node)));
+    if all_reach_side && run.snapshot.clients > 0 {
         " Clients reach both sides.".to_owned()
     } else {
         String::new()

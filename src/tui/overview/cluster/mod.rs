@@ -42,8 +42,6 @@ use ratatui::layout::Rect;
 
 use super::RowAllocator;
 use super::summary::RunSummary;
-#[doc(hidden)]
-pub use crate::compat::modules::tui_overview_cluster::*;
 
 use crate::lab::session::diagram::Diagram;
 use crate::lab::{Fault, FaultStatus, Session};
@@ -71,7 +69,7 @@ pub(super) fn min_height(nodes: usize) -> u16 {
 
 /// Returns whether the run is a cluster whose nodes are drawn as cards.
 pub(super) fn has_cards(run: &RunView<'_>) -> bool {
-    !super::is_service_graph(run) && run.scene.nodes.len() <= CARDS_MAX
+    !super::is_service_graph(run) && run.snapshot.nodes.len() <= CARDS_MAX
 }
 
 /// The inputs and outputs for drawing the cluster once.
@@ -110,7 +108,7 @@ impl<'a> Frame<'a> {
     }
 
     const fn scene(&self) -> &'a WorldSnapshot {
-        self.run().scene
+        self.run().snapshot
     }
 
     const fn now(&self) -> Instant {
@@ -124,7 +122,7 @@ impl<'a> Frame<'a> {
 
     /// Returns whether messages are drawn as whole arrows, and not in motion.
     const fn is_still(&self) -> bool {
-        !self.options.pace.running || self.options.reduced_motion
+        !self.options.playback.running || self.options.reduced_motion
     }
 
     /// Makes a click in `area` select a node, client or monitor.

@@ -60,7 +60,7 @@ impl ClientsCard {
         }
 
         let distinct = BTreeSet::from_iter(&listed).len();
-        let unlisted = usize::from(run.scene.clients).saturating_sub(distinct);
+        let unlisted = usize::from(run.snapshot.clients).saturating_sub(distinct);
         if unlisted > 0 {
             let more = format!("+{}", english::count(unlisted, "client"));
             card.lines.push(vec![(StyleRole::Muted, more)]);
@@ -82,7 +82,7 @@ fn card_lines(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> Vec<Client
 
     // A line such as `+2 clients` counts the unlisted clients. Without a border, it needs one of
     // the rows.
-    let needs_count_row = is_bare && usize::from(summary.scene().clients) > rows;
+    let needs_count_row = is_bare && usize::from(summary.snapshot().clients) > rows;
     let count = if needs_count_row { rows - 1 } else { rows };
     worst_affected(summary, count)
         .into_iter()
@@ -92,7 +92,7 @@ fn card_lines(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> Vec<Client
 
 /// Lists the `count` worst-affected clients, sorted by address.
 fn worst_affected(summary: &RunSummary<'_>, count: usize) -> Vec<Address> {
-    let mut clients: Vec<Address> = clients(summary.scene()).collect();
+    let mut clients: Vec<Address> = clients(summary.snapshot()).collect();
     clients.sort_by_cached_key(|client| RequestResult::of(summary, *client).kind());
     clients.truncate(count);
     clients.sort_by_key(|client| *client);
@@ -251,7 +251,7 @@ impl MonitorReport {
     /// Returns the report on a fault's target.
     fn on_target(summary: &RunSummary<'_>, fault: &Fault) -> Option<MonitorReport> {
         let run = summary.view();
-        if run.scene.monitors == 0 {
+        if run.snapshot.monitors == 0 {
             return None;
         }
         let targets = run.session.targets_of(fault.id)?;
@@ -263,7 +263,7 @@ impl MonitorReport {
 
     /// Returns the monitor's alarm, or else its report on the faulty node or the leader.
     fn routine(summary: &RunSummary<'_>) -> Option<MonitorReport> {
-        let mut nodes = summary.scene().nodes.iter().map(|node| node.address);
+        let mut nodes = summary.snapshot().nodes.iter().map(|node| node.address);
         let unhealthy = nodes.find(|node| client_status::is_reported(summary, *node));
         let leader = summary.current_leader().map(|leader| leader.address);
         let node = unhealthy.or(summary.faulty_node()).or(leader)?;

@@ -35,14 +35,14 @@ pub(super) enum Passes {
 
 impl Partition {
     pub fn of(run: &RunView<'_>) -> Partition {
-        let cut_links = run.scene.links.iter().filter(|link| link.cut);
+        let cut_links = run.snapshot.links.iter().filter(|link| link.cut);
 
         // If two sides are equally large, `new` puts the wall around the one with the first node.
         // List the newest fault's targets first, so that their side gets the wall.
         let newest_fault = cut_links.clone().map(|link| link.fault).max();
         let targets =
             newest_fault.and_then(|fault| run.session.targets_of(fault)).unwrap_or_default();
-        let mut nodes: Vec<Address> = run.scene.nodes.iter().map(|node| node.address).collect();
+        let mut nodes: Vec<Address> = run.snapshot.nodes.iter().map(|node| node.address).collect();
         nodes.sort_by_key(|node| !targets.contains(node));
 
         let cuts = cut_links

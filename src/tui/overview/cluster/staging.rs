@@ -38,7 +38,7 @@ pub(super) fn draw(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     let indices = add_cards(&mut stage, &plan, monitor, frame);
     fences::add_to(&mut stage, run, &|member| indices.card_of(member));
 
-    let budget = plan.arrow_budget(run.scene.nodes.len());
+    let budget = plan.arrow_budget(run.snapshot.nodes.len());
     let probed = monitor.map(|report| report.node);
     let mut traffic = Traffic::read(frame, &|member| indices.endpoint_of(member), probed, budget);
     stage.packets = mem::take(&mut traffic.packets);

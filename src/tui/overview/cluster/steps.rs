@@ -33,7 +33,7 @@ struct Item {
 
 /// Returns the row in at most `room` columns. The oldest items are dropped first.
 pub(super) fn line(summary: &RunSummary<'_>, room: usize) -> Spans {
-    let now = summary.scene().now;
+    let now = summary.snapshot().now;
     let mut items = summary.shot().map_or_default(|shot| items_so_far(shot, now));
     if let Some(text) = describe_wait(summary) {
         items.push(Item { text, sent_at: None });
@@ -115,7 +115,7 @@ fn is_idle(summary: &RunSummary<'_>) -> bool {
     let run = summary.view();
     let delay = run.session.usual_message_delay();
     let mut messages = shot.steps.iter().flat_map(|step| &step.messages);
-    !messages.any(|message| (message.sent_at..message.sent_at + delay).contains(&run.scene.now))
+    !messages.any(|message| (message.sent_at..message.sent_at + delay).contains(&run.snapshot.now))
 }
 
 /// Names the nodes that wait for the topic's next timeout, with a bar for the time that is left. A
@@ -125,12 +125,12 @@ fn waiting_nodes(summary: &RunSummary<'_>) -> Option<Spans> {
     let timeout = summary.awaited_timeout()?;
     let awaited = run.session.facts().awaited(timeout.timer)?;
 
-    let is_small = run.scene.nodes.len() <= NODES_MAX;
+    let is_small = run.snapshot.nodes.len() <= NODES_MAX;
     let is_waiting = |node: &Address| {
         *node == timeout.node || (is_small && summary.waiting_timer(*node).is_some())
     };
     let nodes: Vec<Address> =
-        run.scene.nodes.iter().map(|node| node.address).filter(is_waiting).collect();
+        run.snapshot.nodes.iter().map(|node| node.address).filter(is_waiting).collect();
 
     let elapsed = summary.ago(timeout.started);
     let duration = timeout.expires.since(timeout.started);
@@ -161,7 +161,7 @@ fn missing_quorum(summary: &RunSummary<'_>) -> Option<Spans> {
     if !is_quorum_lost || run.session.facts().decides_once {
         return None;
     }
-    let running = run.scene.nodes.iter().filter(|node| node.is_running());
+    let running = run.snapshot.nodes.iter().filter(|node| node.is_running());
     let voters: Vec<Address> =
         running.map(|node| node.address).filter(|node| voting.voters.contains(node)).collect();
     Some(waits_for(&voters, &format!("a quorum of {}", voting.needed)))

@@ -56,8 +56,14 @@ fn a_split_has_one_wall_which_is_around_the_targets_side() {
             let mut session = Session::new(Scenario { nodes, ..first_run() }, 1);
             let fault = (SPLIT.make)(&Target::Node(target), nodes);
             session.apply(RunCommand::Inject { fault, heal_after: None });
-            let scene = &session.scene();
-            let run = RunView { session: &session, scene, standing: &[], faults: &[], chains: &[] };
+            let snapshot = &session.snapshot();
+            let run = RunView {
+                session: &session,
+                snapshot,
+                active_findings: &[],
+                faults: &[],
+                chains: &[],
+            };
             let walled = Partition::of(&run).walled;
             assert!(matches!(&walled[..], [side] if side.len() == 2 && side.contains(&target)));
         }
@@ -76,7 +82,7 @@ fn play(strides: &[u64]) -> BTreeMap<EventId, Vec<f32>> {
         let (from, stride) = (session.clock(), strides[frame / 20 % strides.len()]);
         session.advance_to(from + Span(stride), u64::MAX);
         playback.record((from, session.clock()), FRAME_US);
-        let scene = session.scene();
+        let scene = session.snapshot();
         let motion = Motion::new(&session, playback.clock(scene.now, Span(stride * 9)), scene.now);
         for path in travelling(&session, &scene, motion.since()) {
             assert!(!matches!(path.end, End::Lost { .. }));

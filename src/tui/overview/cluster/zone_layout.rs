@@ -43,7 +43,7 @@ pub(super) struct Zone {
 pub(super) fn zones(scene: &WorldSnapshot) -> Vec<Zone> {
     let mut nodes_by_zone: SmallMap<String, Vec<usize>> = SmallMap::new();
     for node in 0..scene.nodes.len() {
-        let location = scene.places.get(node);
+        let location = scene.locations.get(node);
         let name = location.map_or_else(String::new, |location| location.name(Domain::Zone));
         nodes_by_zone.entry(name).or_default().push(node);
     }

@@ -92,7 +92,7 @@ impl Contrast {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) -> Vec<KeySpot> {
-        cells::paint(buf, area, options.ink(StyleRole::Text));
+        cells::paint(buf, area, options.style(StyleRole::Text));
         let area = inside_margins(area);
         let mut rows = RowAllocator { remaining: area };
         header::draw(&runs.summaries[0], options, controls, rows.top(1), buf);
@@ -200,7 +200,7 @@ impl Side {
             canvas.put(x, row.y, word.text, word.style);
         } else {
             let headline = Headline::read(summary);
-            canvas.put(x, row.y, &headline.word, headline.ink);
+            canvas.put(x, row.y, &headline.status, headline.style);
         }
     }
 }
@@ -211,7 +211,7 @@ impl FaultDifference {
         let (FaultDifference::OtherNodes(id) | FaultDifference::Later(id)) = self;
         let fault = summary.assessment.faults.iter().find(|assessed| assessed.fault.id == id)?;
         let with_addresses = format!("{id} hits {}", names(&fault.targets, 4));
-        let clause = Names::of(summary.session().scenario()).tell(&with_addresses);
+        let clause = Names::of(summary.session().scenario()).substitute_names(&with_addresses);
         let time = summary.when(fault.onset);
         Some(match self {
             FaultDifference::OtherNodes(_) => {

@@ -60,7 +60,7 @@ pub(super) fn draw(
     if options.event.is_some() && controls.picture == Picture::Cluster {
         timeline::draw_sentence(summary.view(), options, area, buf);
     } else {
-        let suggestion = next_step_hint::with_tour(summary, &controls.aim, controls.keymap);
+        let suggestion = next_step_hint::with_tour(summary, &controls.target, controls.keymap);
         let mut canvas = Canvas { buf, theme: options.theme, area };
         buttons.extend(draw_suggestion(&suggestion, &mut canvas));
     }
@@ -79,7 +79,7 @@ pub(super) fn has_long_status_message(
 
 /// Draws a suggestion's keys and prompt. A click anywhere on them presses all the keys in order.
 fn draw_suggestion(suggestion: &Next, canvas: &mut Canvas<'_>) -> Vec<KeySpot> {
-    let Next { key: keys, asks: prompt, .. } = suggestion;
+    let Next { key: keys, prompt, .. } = suggestion;
     let row = canvas.area;
     let mut x = row.x;
     if !keys.is_empty() {

@@ -31,14 +31,12 @@ pub struct Next {
     /// The keys to press, or empty if there are none.
     pub key: String,
     /// The prompt shown to the user, such as "Heal n1. What changes?".
-    pub asks: String,
-    /// Always empty.
-    pub hint: String,
+    pub prompt: String,
 }
 
 impl Next {
     pub(super) const fn new(keys: String, prompt: String) -> Next {
-        Next { key: keys, asks: prompt, hint: String::new() }
+        Next { key: keys, prompt }
     }
 
     pub(super) const fn without_keys(prompt: String) -> Next {
@@ -101,7 +99,7 @@ fn waits_for_leader(assessed: &AssessedFault) -> bool {
     if assessed.is_armed || assessed.healed.is_some() {
         return false;
     }
-    let is_from_user = assessed.fault.origin == Origin::Hand;
+    let is_from_user = assessed.fault.origin == Origin::User;
     is_from_user && assessed.fault.spec.wants_leader() && assessed.targets.is_empty()
 }
 
@@ -209,7 +207,7 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
     }
 
     let has_failed = assessment.failure().is_some();
-    let has_leaderless_period = summary.gap.is_some();
+    let has_leaderless_period = summary.leaderless_period.is_some();
     if assessment.state == State::NoLeader && has_leaderless_period && !has_failed {
         return Next::new(key(Action::Next), "Step to the next event.".to_owned());
     }

@@ -32,10 +32,10 @@ pub(in crate::tui::overview) fn draw_plain(
     canvas: &mut Canvas<'_>,
 ) {
     let area = canvas.area;
-    let x = canvas.put(area.x, area.y, &headline.word, headline.ink) + GAP;
+    let x = canvas.put(area.x, area.y, &headline.status, headline.style) + GAP;
 
     let is_walkthrough = extra_text.is_walkthrough();
-    let [first, second] = &headline.says;
+    let [first, second] = &headline.explanation;
     let sentences = [first.clone(), if is_walkthrough { second.clone() } else { String::new() }];
     let width = area.right().saturating_sub(x);
     let lines = extra_text.wrap(&sentences, canvas.theme, width.into(), area.height.into());
@@ -61,7 +61,7 @@ pub(in crate::tui::overview) fn draw_large(
     // vertically.
     let mut area = canvas.area;
     if size == Size::Huge
-        && big_text::width(&headline.word, size) > area.width * HUGE_WORD_TWENTIETHS_MAX / 20
+        && big_text::width(&headline.status, size) > area.width * HUGE_WORD_TWENTIETHS_MAX / 20
     {
         size = Size::Tall;
         area = Rect { y: area.y + 2, height: area.height - 2, ..area };
@@ -72,16 +72,17 @@ pub(in crate::tui::overview) fn draw_large(
     let indent_twentieths =
         if size == Size::Small { SMALL_INDENT_TWENTIETHS } else { LARGE_INDENT_TWENTIETHS };
     let indent = area.width * indent_twentieths / 20;
-    let word_width = big_text::width(&headline.word, size);
+    let word_width = big_text::width(&headline.status, size);
     let free_width = area.width.saturating_sub(indent.max(word_width + GAP));
-    if extra_text.is_cramped(&headline.says, free_width.into(), area.height.into()) {
+    if extra_text.is_cramped(&headline.explanation, free_width.into(), area.height.into()) {
         return draw_plain(headline, extra_text, canvas);
     }
 
     let word_end = draw_large_word(headline, size, canvas);
     let x = (word_end + GAP).max(area.x + indent);
     let width = area.right().saturating_sub(x);
-    let lines = extra_text.wrap(&headline.says, canvas.theme, width.into(), area.height.into());
+    let lines =
+        extra_text.wrap(&headline.explanation, canvas.theme, width.into(), area.height.into());
 
     // Beside a `Size::Huge` word, centre the explanation vertically. Smaller letters begin half a
     // row down, so start the explanation in the second row if there is room.
@@ -96,17 +97,17 @@ pub(in crate::tui::overview) fn draw_large(
 fn draw_large_word(headline: &Headline, size: Size, canvas: &mut Canvas<'_>) -> u16 {
     let lines = if canvas.theme.ascii {
         // An ASCII theme cannot draw block letters, so use spaced capitals in a frame.
-        let framed = format!("| {} |", headline.word.chars().join(" "));
+        let framed = format!("| {} |", headline.status.chars().join(" "));
         let rule = "=".repeat(framed.width());
         vec![rule.clone(), framed, rule]
     } else {
-        big_text::big(&headline.word, size)
+        big_text::big(&headline.status, size)
     };
 
     let area = canvas.area;
     let mut word_end = area.x;
     for (y, line) in (area.y..).zip(lines) {
-        let line_end = canvas.put(area.x, y, &line, headline.ink);
+        let line_end = canvas.put(area.x, y, &line, headline.style);
         word_end = word_end.max(line_end);
     }
     word_end

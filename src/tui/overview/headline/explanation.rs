@@ -24,7 +24,7 @@ use crate::sim::Role;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::summary::quorum_counts::{self, Votes};
 use crate::tui::widgets::assessment_text;
-use crate::tui::widgets::event_glyphs::span;
+use crate::tui::widgets::event_glyphs::format_duration;
 
 const NO_SENTENCES: [String; 2] = [String::new(), String::new()];
 
@@ -211,7 +211,7 @@ fn election_progress(summary: &RunSummary<'_>) -> String {
 
 fn next_election_timeout(summary: &RunSummary<'_>) -> Option<String> {
     let (node, time_left) = quorum_counts::next_to_ask(summary)?;
-    Some(format!("{node}'s election timeout ends in {}.", span(time_left)))
+    Some(format!("{node}'s election timeout ends in {}.", format_duration(time_left)))
 }
 
 /// Says how the system has reacted to a fault that has not harmed clients.
@@ -243,7 +243,7 @@ fn reaction(summary: &RunSummary<'_>) -> String {
     let hits_every_node = fault.targets.len() == assessment.cluster.desired;
     if is_service_graph || is_known_to_others(assessment, fault) || hits_every_node {
         client_impact(assessment)
-    } else if summary.scene().nodes.len() > 1 {
+    } else if summary.snapshot().nodes.len() > 1 {
         "No other node has noticed.".to_owned()
     } else {
         String::new()
@@ -303,6 +303,6 @@ fn explain_failover(summary: &RunSummary<'_>) -> Option<[String; 2]> {
     };
     Some([
         format!("{leader} is the new {}.", summary.view().terminology().role(status.role)),
-        format!("Failover took {}.{detection}", span(elected_at.since(fault.onset))),
+        format!("Failover took {}.{detection}", format_duration(elected_at.since(fault.onset))),
     ])
 }

@@ -19,8 +19,6 @@ pub(super) mod walkthrough;
 pub use violation_headlines::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
 
 use super::summary::RunSummary;
-#[doc(hidden)]
-pub use crate::compat::types::tui_overview_headline::*;
 use crate::lab::assessment::{Assessment, State, properties};
 use crate::lab::text::fault_descriptions;
 use crate::oracles::{Finding, Severity};
@@ -30,11 +28,11 @@ use crate::tui::widgets::theme::StyleRole;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Headline {
     /// The short status text in capitals, such as "NO LEADER".
-    pub word: String,
+    pub status: String,
     /// The theme style in which to draw the headline, which conveys its severity.
-    pub ink: StyleRole,
+    pub style: StyleRole,
     /// Two explanatory sentences: what happened, and its consequence.
-    pub says: [String; 2],
+    pub explanation: [String; 2],
 }
 
 /// A word for the headline, and the style that conveys its severity.
@@ -69,12 +67,12 @@ impl Headline {
     }
 
     fn new(word: StyledWord, sentences: [String; 2]) -> Headline {
-        Headline { word: word.text.to_owned(), ink: word.style, says: sentences }
+        Headline { status: word.text.to_owned(), style: word.style, explanation: sentences }
     }
 
     fn set_word(&mut self, word: StyledWord) {
-        word.text.clone_into(&mut self.word);
-        self.ink = word.style;
+        word.text.clone_into(&mut self.status);
+        self.style = word.style;
     }
 }
 
@@ -203,8 +201,8 @@ mod tests {
             assert!(found != TOLD_OTHERWISE.contains(&oracle.property), "{}", oracle.property);
         }
         for kind in BROKEN.iter().chain(MILD).chain(BELIEFS) {
-            assert!(kind.word.len() <= 12 && kind.means.ends_with('.'), "{}", kind.word);
-            assert!(width(kind.word, Size::Small) <= 56, "{}", kind.word);
+            assert!(kind.status.len() <= 12 && kind.consequence.ends_with('.'), "{}", kind.status);
+            assert!(width(kind.status, Size::Small) <= 56, "{}", kind.status);
         }
     }
 

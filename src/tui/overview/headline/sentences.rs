@@ -15,7 +15,7 @@ use crate::lab::text::fault_descriptions;
 use crate::sim::{Instant, Span};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::assessment_text;
-use crate::tui::widgets::event_glyphs::{format_exact, format_over_bound, span};
+use crate::tui::widgets::event_glyphs::{format_duration, format_exact, format_over_bound};
 
 /// Describes what the assessed fault did and, if the run is paused, how long ago.
 pub(super) fn latest_fault(summary: &RunSummary<'_>) -> Option<String> {
@@ -53,7 +53,7 @@ pub(super) fn latest_fault(summary: &RunSummary<'_>) -> Option<String> {
 fn ago(assessment: &Assessment<'_>, at: Instant) -> String {
     match assessment.ago(at) {
         elapsed if elapsed < Span::millis(1) => "just now".to_owned(),
-        elapsed => format!("{} ago", span(elapsed)),
+        elapsed => format!("{} ago", format_duration(elapsed)),
     }
 }
 
@@ -91,7 +91,7 @@ pub(super) fn symptom(summary: &RunSummary<'_>, symptom: Symptom) -> String {
             format!("No request has succeeded for {}.", format_over_bound(silence, slo))
         }
         Symptom::NoWriteServed(silence) => {
-            format!("No write has succeeded for {}.", span(silence))
+            format!("No write has succeeded for {}.", format_duration(silence))
         }
         Symptom::Failed if counts.failed() == 1 => "A request has failed.".to_owned(),
         Symptom::Failed => "Requests have failed.".to_owned(),

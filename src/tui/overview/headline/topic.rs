@@ -170,7 +170,7 @@ fn contradicts_headline(summary: &RunSummary<'_>, turn: TurningPointKind) -> boo
     }
     let is_failing = summary.assessment.failure().is_some_and(|failure| !failure.is_over);
     // The headline is held until it has been read, so it may show a failure that is already over.
-    is_failing || Headline::shown(summary).ink == StyleRole::Failure
+    is_failing || Headline::shown(summary).style == StyleRole::Failure
 }
 
 /// Returns whether every running node has the followed update, or `None` if the topic is not an
@@ -179,7 +179,7 @@ pub(super) fn has_spread(summary: &RunSummary<'_>) -> Option<bool> {
     let shot = summary.shot()?;
     let Topic::Update { .. } = shot.topic() else { return None };
     let Body::Curve(curve) = &summary.diagram.as_ref()?.body else { return None };
-    let scene = summary.scene();
+    let scene = summary.snapshot();
     let is_partitioned = scene.links.iter().any(|link| link.cut);
 
     let mut running = scene.nodes.iter().zip(&curve.marks).filter(|(node, _)| node.is_running());

@@ -12,9 +12,9 @@ pub struct Kind {
     /// The id of the violated property, such as "durable".
     pub property: &'static str,
     /// The headline text in capitals, such as "STALE READ".
-    pub word: &'static str,
+    pub status: &'static str,
     /// What the violation means for users of the system.
-    pub means: &'static str,
+    pub consequence: &'static str,
 }
 
 /// Headlines for safety violations, most serious first.
@@ -56,7 +56,7 @@ const fn count(group: HeadlineGroup) -> usize {
 /// Returns the `N` headlines in `group`, most serious first. It scans the catalogue once for each
 /// rank, until it has found them all.
 const fn ranked<const N: usize>(group: HeadlineGroup) -> [Kind; N] {
-    let mut kinds = [const { Kind { property: "", word: "", means: "" } }; N];
+    let mut kinds = [const { Kind { property: "", status: "", consequence: "" } }; N];
     let mut filled = 0;
     let mut rank = 0;
     while filled < N {
@@ -68,7 +68,8 @@ const fn ranked<const N: usize>(group: HeadlineGroup) -> [Kind; N] {
                 && headline.rank as usize == rank
             {
                 let property = entry.kind.property;
-                kinds[filled] = Kind { property, word: headline.text, means: headline.explanation };
+                kinds[filled] =
+                    Kind { property, status: headline.text, consequence: headline.explanation };
                 filled += 1;
             }
             index += 1;

@@ -36,26 +36,26 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
     // While the old leader is still down, say FAILOVER. RECOVERED would suggest that it has
     // restarted.
     if assessment.state == State::Recovered && has_failed_over(assessment) {
-        "FAILOVER".clone_into(&mut headline.word);
+        "FAILOVER".clone_into(&mut headline.status);
     }
 
     match *progress {
         Progress::Waiting if is_only_degraded(assessment) => {
-            "DEGRADED".clone_into(&mut headline.word);
+            "DEGRADED".clone_into(&mut headline.status);
         }
         Progress::Waiting => {}
         Progress::StepsShown(shown_count) => {
             let latest_step = numbered_steps(summary, walkthrough, shown_count).pop();
             let sentence =
                 latest_step.unwrap_or_else(|| describe_change(summary, &walkthrough.fault_change));
-            headline.says = [sentence, String::new()];
+            headline.explanation = [sentence, String::new()];
             if let Some(text) = interim_word(assessment) {
                 headline.set_word(StyledWord { text, style: StyleRole::Active });
             }
         }
         Progress::Verdict | Progress::Finished => {
             let verdict = Verdict::of(assessment, None)?;
-            headline.says = verdict_sentences(summary, walkthrough, verdict);
+            headline.explanation = verdict_sentences(summary, walkthrough, verdict);
             if let Some(word) = verdict_word(assessment, verdict) {
                 headline.set_word(word);
             }
@@ -103,7 +103,10 @@ fn describe_change(summary: &RunSummary<'_>, change: &FaultChange) -> String {
     if !change.is_repair {
         // Say what the fault did, whatever its status. The sentence stays until the first step, so
         // "has not acted yet" could become false on screen.
-        return english::sentence(&fault_descriptions::broke(summary.session(), &change.fault));
+        return english::sentence(&fault_descriptions::describe_effect(
+            summary.session(),
+            &change.fault,
+        ));
     }
 
     let repaired = summary.assessment.faults.iter().filter(|fault| change.has_ended(fault));
@@ -141,6 +144,6 @@ pub(super) fn due_verdict(assessment: &Assessment<'_>, usual: &Headline) -> Opti
         return None;
     }
     let verdict = Verdict::of(assessment, None)?;
-    let word = verdict_word(assessment, verdict).filter(|word| word.text != usual.word)?;
+    let word = verdict_word(assessment, verdict).filter(|word| word.text != usual.status)?;
     Some(Headline::new(word, [english::sentence(&wording::verdict(verdict)), String::new()]))
 }

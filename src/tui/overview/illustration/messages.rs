@@ -55,7 +55,7 @@ impl Diagram {
         // Rewind a copy of the run to the event, to read the nodes' roles at that time.
         let mut rewound = session.clone();
         rewound.seek(Seek::Record(event));
-        let scene = rewound.scene();
+        let scene = rewound.snapshot();
         let roles = entries
             .iter()
             .flat_map(DiagramEntry::participants)

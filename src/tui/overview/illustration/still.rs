@@ -41,8 +41,8 @@ impl Still {
         let session = &*self.session;
         let run = RunView {
             session,
-            scene: &session.scene(),
-            standing: &session.active_findings(),
+            snapshot: &session.snapshot(),
+            active_findings: &session.active_findings(),
             faults: &session.faults(),
             chains: &[],
         };

@@ -10,7 +10,7 @@ use ratatui::layout::Rect;
 use super::Painter;
 use crate::lab::assessment::Assessment;
 use crate::sim::Span;
-use crate::tui::widgets::event_glyphs::{format_exact, format_over_bound, span};
+use crate::tui::widgets::event_glyphs::{format_duration, format_exact, format_over_bound};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The latencies in the period of the time axis.
@@ -132,6 +132,6 @@ fn draw_label_and_note(
 fn format_latency(latency: Span, slo: Option<Span>) -> String {
     match slo {
         Some(slo) => format_over_bound(latency, slo),
-        None => span(latency),
+        None => format_duration(latency),
     }
 }

@@ -73,11 +73,11 @@ pub(crate) struct Panel<'a> {
 impl Panel<'_> {
     /// Returns whether the panel has measurements of a run that is still healthy after a fault.
     fn is_healthy_despite_fault(&self) -> bool {
-        let RunView { session, scene, .. } = self.run;
+        let RunView { session, snapshot, .. } = self.run;
         if self.readings.is_empty() || session.faults().is_empty() {
             return false;
         }
-        Assessment::with_scene(session, scene).state == State::Healthy
+        Assessment::with_scene(session, snapshot).state == State::Healthy
     }
 }
 
@@ -140,7 +140,7 @@ impl Figure<'_> {
 
     /// Returns the minimum height at which a panel's picture is legible.
     fn min_picture_height(&self, run: &RunView<'_>) -> u16 {
-        let cluster_height = cluster::min_height(run.scene.nodes.len());
+        let cluster_height = cluster::min_height(run.snapshot.nodes.len());
         if self.is_observers_view() {
             return cluster_height + 1;
         }
@@ -150,7 +150,7 @@ impl Figure<'_> {
             Picture::Alarms => monitor_vs_clients::HEIGHT,
             Picture::Symptoms => monitor_vs_clients::HEIGHT + LATENCY_HEIGHT_MIN,
             Picture::Messages => SEQUENCE_HEIGHT_MIN,
-            Picture::Protocol => cluster::min_diagram_height(run.scene.nodes.len()),
+            Picture::Protocol => cluster::min_diagram_height(run.snapshot.nodes.len()),
             // The other pictures show the nodes, as a service graph or as a cluster.
             _ if super::is_service_graph(run) => SERVICE_GRAPH_HEIGHT_MIN,
             Picture::Network => cluster_height.max(NETWORK_HEIGHT_MIN),
@@ -230,7 +230,7 @@ impl Figure<'_> {
         }
 
         let start = self.period.start;
-        let now = instant(first.run.scene.now);
+        let now = instant(first.run.snapshot.now);
         let counts_part_of_run = start > Instant::ZERO && !first.readings.is_empty();
         let clock = if counts_part_of_run && area.width >= PERIOD_MIN_WIDTH {
             format!(" counted from {} to t = {now}", instant(start))
@@ -243,7 +243,7 @@ impl Figure<'_> {
 
     /// Returns whether a panel's node boxes show their logs, which need a legend.
     fn shows_logs(&self, panel: &Panel<'_>) -> bool {
-        let RunView { session, scene, .. } = panel.run;
+        let RunView { session, snapshot, .. } = panel.run;
         let has_node_boxes =
             matches!(self.picture, Picture::Cluster | Picture::Chain) && !self.is_observers_view();
         // If the protocol has a diagram of its own, the boxes do not show logs. A square then means
@@ -251,7 +251,7 @@ impl Figure<'_> {
         has_node_boxes
             && session.facts().replicates_log
             && panel.readings.is_empty()
-            && session.diagram(scene, None).is_none()
+            && session.diagram(snapshot, None).is_none()
     }
 
     /// Draws the run's name and the headline's word. A lone panel has no name, and explains the word
@@ -274,10 +274,10 @@ impl Figure<'_> {
             return;
         }
 
-        let Headline { word, ink: style, says: sentences } = Headline::read(summary);
+        let Headline { status, style, explanation: sentences } = Headline::read(summary);
         let row_from = |x: u16| Rect { x, width: area.right().saturating_sub(x), ..area };
-        let explanation_x = word_x + word.width() as u16 + 2;
-        canvas.put_first_fit(row_from(word_x), &[word], style);
+        let explanation_x = word_x + status.width() as u16 + 2;
+        canvas.put_first_fit(row_from(word_x), &[status], style);
         if is_alone {
             let wordings = self.explanation_wordings(panel, sentences);
             canvas.put_first_fit(row_from(explanation_x), &wordings, StyleRole::Text);
@@ -309,7 +309,7 @@ impl Figure<'_> {
     /// Returns whether the picture is about long queues, or a partition with more than two sides.
     fn shows_queues_or_many_sides(&self, run: &RunView<'_>) -> bool {
         match self.picture {
-            Picture::Queues => run.scene.nodes.iter().any(|node| node.inbox >= BACKLOG_MIN),
+            Picture::Queues => run.snapshot.nodes.iter().any(|node| node.inbox >= BACKLOG_MIN),
             Picture::Network => cluster::Partition::of(run).sides() > 2,
             _ => false,
         }
@@ -329,7 +329,7 @@ impl Figure<'_> {
             return observers::draw(run, members, options, area, buf, hits);
         }
 
-        let cluster_height = cluster::min_height(run.scene.nodes.len());
+        let cluster_height = cluster::min_height(run.snapshot.nodes.len());
         let mut rows = RowAllocator { remaining: area };
         match self.picture {
             Picture::Messages if area.width >= SEQUENCE_WIDTH_MIN => {
@@ -390,12 +390,12 @@ impl Figure<'_> {
 
         let mut rows = RowAllocator { remaining: area };
         let nodes_area = rows.top(nodes_height);
-        let do_nodes_fit = nodes_area.height >= cluster::min_height(run.scene.nodes.len());
+        let do_nodes_fit = nodes_area.height >= cluster::min_height(run.snapshot.nodes.len());
         if do_nodes_fit || super::is_service_graph(run) {
             // An open question hides the protocol's diagram, unless that diagram is the step's
             // picture.
             let hides_answer = options.is_question_open() && self.picture != Picture::Protocol;
-            let options = ViewOptions { asks: hides_answer, ..options.clone() };
+            let options = ViewOptions { has_open_question: hides_answer, ..options.clone() };
             draw_topology(summary, &options, self.target, nodes_area, buf, hits);
         }
         if self.has_lane_chart() {
@@ -406,7 +406,7 @@ impl Figure<'_> {
         }
 
         // Fill the remaining rows with a latency chart, unless the picture above already is one.
-        let wants_latency = self.picture != Picture::Latency && run.scene.clients > 0;
+        let wants_latency = self.picture != Picture::Latency && run.snapshot.clients > 0;
         if wants_latency && rows.remaining.height > LATENCY_HEIGHT_MIN + 2 {
             rows.skip_top_row();
             self.draw_latency(summary, options, rows.remaining, buf);
@@ -463,7 +463,7 @@ impl Figure<'_> {
         hits: &mut Vec<Hit>,
     ) {
         let mut rows = RowAllocator { remaining: area };
-        let node_count = summary.scene().nodes.len() as u16;
+        let node_count = summary.snapshot().nodes.len() as u16;
         if area.height >= LOAD_HEIGHT_MIN + node_count {
             queue_length_bars::draw(summary, self.target, options, rows.top(node_count), buf, hits);
         }

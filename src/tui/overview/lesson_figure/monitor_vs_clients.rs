@@ -82,8 +82,8 @@ impl Timeline {
 /// Draws the monitors' timeline. Returns the nodes with an alarm that was raised in its period or
 /// is still active.
 fn draw_alarms(run: &RunView<'_>, timeline: Timeline, canvas: &mut Canvas<'_>) -> Vec<Address> {
-    let now = timeline.column(run.scene.now);
-    if run.scene.monitors > 0 {
+    let now = timeline.column(run.snapshot.now);
+    if run.snapshot.monitors > 0 {
         timeline.fill(0..=now, '─', StyleRole::Healthy, canvas);
     }
 
@@ -91,7 +91,9 @@ fn draw_alarms(run: &RunView<'_>, timeline: Timeline, canvas: &mut Canvas<'_>) -
     let mut alarmed_nodes = BTreeSet::new();
     let next_record = run.session.next_record();
     for report in run.session.milestones().take_while(|milestone| milestone.record < next_record) {
-        let MilestoneEvent::Judged { monitor, node, healthy, .. } = report.what else { continue };
+        let MilestoneEvent::HealthChanged { monitor, node, healthy, .. } = report.event else {
+            continue;
+        };
         if healthy {
             active_alarms.remove(&(monitor, node));
         } else {
@@ -117,7 +119,7 @@ fn draw_alarms(run: &RunView<'_>, timeline: Timeline, canvas: &mut Canvas<'_>) -
 
 /// Returns alternative labels for the monitors' timeline, longest first.
 fn monitor_labels(run: &RunView<'_>, alarmed_nodes: &[Address]) -> Vec<String> {
-    if run.scene.monitors == 0 {
+    if run.snapshot.monitors == 0 {
         vec!["no monitor".to_owned()]
     } else if alarmed_nodes.is_empty() {
         vec!["MONITOR: no alarm, all checks pass".to_owned(), "MONITOR: no alarm".to_owned()]
@@ -133,7 +135,7 @@ fn draw_bad_requests(
     timeline: Timeline,
     canvas: &mut Canvas<'_>,
 ) -> &'static str {
-    timeline.fill(0..=timeline.column(run.scene.now), '─', StyleRole::Healthy, canvas);
+    timeline.fill(0..=timeline.column(run.snapshot.now), '─', StyleRole::Healthy, canvas);
 
     let mut slow_columns = Vec::new();
     let mut failed_columns = Vec::new();

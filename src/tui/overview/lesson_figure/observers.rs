@@ -46,7 +46,7 @@ pub(super) fn draw(
 }
 
 fn build_stage(observations: &Observations<'_>) -> Stage {
-    let nodes = &observations.run.scene.nodes;
+    let nodes = &observations.run.snapshot.nodes;
     let mut cards: Vec<Card> = nodes.iter().map(|node| node_card(observations, node)).collect();
     // Observers that are not nodes share one card, outside the ring.
     let mut clients_index = None;
@@ -57,11 +57,11 @@ fn build_stage(observations: &Observations<'_>) -> Stage {
 
     let mut packets = Vec::new();
     for (sender, message) in &observations.latest_messages {
-        let receiver = message.by;
+        let receiver = message.receiver;
         let receiver_index =
             if receiver.is_node() { Some(receiver.index()) } else { clients_index };
         if let Some(to) = receiver_index {
-            packets.push(delivered_message(sender.index(), to, &message.says));
+            packets.push(delivered_message(sender.index(), to, &message.label));
         }
     }
     Stage { cards, outsiders: Vec::from_iter(clients_index), packets, ..Stage::default() }

@@ -31,7 +31,7 @@ pub(super) fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let nodes = &summary.scene().nodes;
+    let nodes = &summary.snapshot().nodes;
     let service = summary.session().scenario().service.as_ref();
     let capacity = service.map(|service| service.queue as usize);
     let longest_queue = nodes.iter().map(|node| node.inbox).max().unwrap_or(0);
@@ -69,7 +69,7 @@ pub(super) fn draw(
 fn role_label(summary: &RunSummary<'_>, node: &NodeSnapshot, is_wide: bool) -> String {
     let role = node.status().role;
     if !is_wide {
-        let is_leader = node.is_running() && role.leads();
+        let is_leader = node.is_running() && role.is_leading();
         return if is_leader { "leader".to_owned() } else { String::new() };
     }
     let status = match node.process_state() {

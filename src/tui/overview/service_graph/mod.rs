@@ -72,7 +72,7 @@ pub(super) fn draw(
     let state = GraphState::read(summary, flow);
     let selection = options.target;
     let has_highlight = next_fault_target.is_some();
-    let service_of = |instance: Address| flow.part(instance);
+    let service_of = |instance: Address| flow.service_of(instance);
 
     let mut rows = RowAllocator { remaining: area };
     if area.height >= EDGE_LIST_MIN_HEIGHT {

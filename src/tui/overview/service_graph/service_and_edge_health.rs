@@ -68,7 +68,7 @@ impl Instance {
         unhealthy: &BTreeSet<Address>,
     ) -> Instance {
         // The instances of a traffic source are clients, which have no process state.
-        let node = if address.is_node() { run.scene.nodes.get(address.index()) } else { None };
+        let node = if address.is_node() { run.snapshot.nodes.get(address.index()) } else { None };
         let process = node.map(NodeSnapshot::process_state);
         let phase = flow.instance(address).phase;
         // If several statuses apply, the first is shown.
@@ -88,7 +88,7 @@ impl Instance {
         let utilisation = match status {
             // These would otherwise report the figures from when they last ran.
             InstanceStatus::Crashed | InstanceStatus::Standby => Utilisation::default(),
-            _ => run.session.pressure(address).unwrap_or_default(),
+            _ => run.session.utilisation(address).unwrap_or_default(),
         };
         Instance { address, status, utilisation }
     }
@@ -172,9 +172,9 @@ pub(super) struct Service {
 impl Service {
     /// Reads a service, without the calls that other services make to it.
     fn read(run: &RunView<'_>, flow: &Flow, index: usize) -> Service {
-        let service = &flow.layout.parts[index];
-        let addresses: Vec<Address> = service.copies().collect();
-        let unhealthy = out_of_rotation(run.session, run.scene, flow, index);
+        let service = &flow.layout.services[index];
+        let addresses: Vec<Address> = service.instances().collect();
+        let unhealthy = out_of_rotation(run.session, run.snapshot, flow, index);
         let instances = addresses
             .iter()
             .map(|&address| Instance::read(run, flow, address, &unhealthy))
@@ -187,7 +187,7 @@ impl Service {
             name: service.name.clone(),
             instances,
             is_traffic_source: service.is_outside(),
-            has_health_check: !service.spec.check.is_absent(),
+            has_health_check: service.spec.health_check.is_some(),
             rate: requests.per_second(requests.counts.sent),
             stalled: requests.stalled,
             counts: requests.counts,
@@ -268,13 +268,13 @@ pub(super) struct GraphState {
 
 impl GraphState {
     pub fn read(summary: &RunSummary<'_>, flow: &Flow) -> GraphState {
-        let count = flow.layout.parts.len();
+        let count = flow.layout.services.len();
         let services = (0..count).map(|index| Service::read(summary.view(), flow, index)).collect();
         let mut state = GraphState { services, edges: Vec::new() };
 
-        for (caller, service) in flow.layout.parts.iter().enumerate() {
+        for (caller, service) in flow.layout.services.iter().enumerate() {
             // An instance has one connection pool for each dependency, in the same order.
-            for (pool_index, &callee) in service.needs.iter().enumerate() {
+            for (pool_index, &callee) in service.dependencies.iter().enumerate() {
                 state.add_edge(flow, caller, callee, pool_index);
             }
         }
@@ -292,7 +292,7 @@ impl GraphState {
             caller,
             callee,
             calls: flow.calls[&(caller, callee)].clone(),
-            pool: Usage::total(pools.clone().map(|pool| pool.taken)),
+            pool: Usage::total(pools.clone().map(|pool| pool.in_use)),
             waiting: pools.map(|pool| pool.waiting).sum(),
         };
 
@@ -337,5 +337,5 @@ impl GraphState {
 
 /// Returns whether one service calls another, directly or indirectly.
 fn depends_on(flow: &Flow, caller: usize, callee: usize) -> bool {
-    flow.layout.parts[caller].reaches[callee]
+    flow.layout.services[caller].reaches[callee]
 }

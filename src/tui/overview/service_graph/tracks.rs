@@ -60,7 +60,7 @@ impl Segment {
     /// left of the vertical part of `other`.
     fn crossings(&self, other: &Segment) -> i32 {
         let outgoing = self.right_rows().filter(|row| other.span().contains(row)).count();
-        let incoming = other.left.iter().filter(|row| self.span().contains(row)).count();
+        let incoming = other.left.iter().filter(|row| self.span().contains(*row)).count();
         (outgoing + incoming) as i32
     }
 }

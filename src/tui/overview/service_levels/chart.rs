@@ -121,7 +121,7 @@ impl Plot {
             None | Some(0) => 0,
             Some(value) => value.max(least_visible),
         });
-        let style = canvas.theme.ink(self.style);
+        let style = canvas.theme.style(self.style);
         Sparkline::default().data(bars).style(style).render(bars_area, canvas.buf);
 
         for (x, value) in (bars_area.x..).zip(column_values) {

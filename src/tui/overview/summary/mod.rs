@@ -13,8 +13,6 @@ use super::cluster::playback::Playback;
 use super::focus::{Focus, Narration};
 use super::footer::next_step_hint::TourStep;
 use crate::causes::attribution::Blames;
-#[doc(hidden)]
-pub use crate::compat::types::tui_overview_summary::*;
 use crate::english;
 use crate::faults::Target;
 use crate::lab::assessment::{self, AssessedFault, Assessment, ErrorKind, WAITING_MIN, properties};
@@ -36,7 +34,7 @@ use crate::tui::widgets::assessment_text as text;
 #[derive(Debug)]
 pub struct RunSummary<'a> {
     /// The view of the run that this summary was computed from.
-    pub moment: &'a RunView<'a>,
+    pub view: &'a RunView<'a>,
     /// The fault that the overview reports on: the newest unhealed one, or else the newest healed
     /// one.
     pub fault: Option<ShownFault<'a>>,
@@ -46,20 +44,20 @@ pub struct RunSummary<'a> {
     /// observer, blamed node).
     pub noticed: Option<(Instant, Address, Address)>,
     /// The first change of leader since the fault, as (time, new leader).
-    pub leads: Option<(Instant, Address)>,
+    pub leader_change: Option<(Instant, Address)>,
     /// Start and end of the latest period without a leader. The end is `None` if there is still no
     /// leader.
-    pub gap: Option<(Instant, Option<Instant>)>,
+    pub leaderless_period: Option<(Instant, Option<Instant>)>,
     /// The most serious client-visible violation of a guarantee. Ties go to the newest.
-    pub broken: Option<&'a Finding>,
+    pub worst_violation: Option<&'a Finding>,
     /// The most significant internal error that an oracle found, with its end time if it has ended.
     pub error: Option<(&'a Finding, Option<Instant>)>,
     /// Client request statistics.
-    pub calls: Calls,
+    pub calls: RequestSummary,
     /// Traffic between services, if the scenario is a service graph.
     pub flow: Option<Flow>,
     /// The conflicting values that a Byzantine node sent, if `fault` is an equivocation.
-    pub stories: Option<Equivocation>,
+    pub equivocation: Option<Equivocation>,
     /// What the overview draws. The public fields above repeat parts of it.
     pub(crate) assessment: Assessment<'a>,
     /// The protocol's own state, if it has a diagram for that.
@@ -115,12 +113,12 @@ pub struct ShownFault<'a> {
     /// When the fault was healed, if it has been.
     pub healed: Option<Instant>,
     /// A description of what the fault did, such as "n1 crashed".
-    pub did: String,
+    pub description: String,
 }
 
 /// Statistics on client requests.
 #[derive(Debug, Default)]
-pub struct Calls {
+pub struct RequestSummary {
     /// Number of requests that finished since the fault, or in the last few seconds if there is no
     /// fault.
     pub ended: usize,
@@ -135,20 +133,20 @@ pub struct Calls {
     /// Number of clients that have waited longer than [`SHORT`].
     pub waiters: usize,
     /// The latency SLO.
-    pub promised: Span,
+    pub latency_slo: Span,
 }
 
 impl<'a> RunSummary<'a> {
     /// Computes the summary of a run.
     pub fn read(run: &'a RunView<'a>) -> RunSummary<'a> {
         let mut summary = RunSummary::without_diagram(run);
-        summary.diagram = run.session.diagram(run.scene, summary.faulty_node());
+        summary.diagram = run.session.diagram(run.snapshot, summary.faulty_node());
         summary
     }
 
     /// Like `read`, for callers that choose the protocol's diagram themselves.
     pub(super) fn without_diagram(run: &'a RunView<'a>) -> RunSummary<'a> {
-        let assessment = Assessment::with_scene(run.session, run.scene);
+        let assessment = Assessment::with_scene(run.session, run.snapshot);
         let assessed = assessment.fault();
         let fault = assessed.and_then(|assessed| ShownFault::of(run, assessed));
         let equivocation =
@@ -157,24 +155,24 @@ impl<'a> RunSummary<'a> {
         let active_fault = assessment.active_fault().map(|active| active.fault.id);
 
         RunSummary {
-            moment: run,
+            view: run,
             fault,
             others: unhealed.count().saturating_sub(1),
             noticed: assessed.and_then(first_suspicion),
-            leads: assessed
+            leader_change: assessed
                 .and_then(|assessed| assessed.failover)
                 .map(|failover| (failover.at, failover.new_leader)),
-            gap: assessment.leaderless_period(),
-            broken: assessment.current.failures.iter().find_map(|failure| {
+            leaderless_period: assessment.leaderless_period(),
+            worst_violation: assessment.current.failures.iter().find_map(|failure| {
                 failure.violation().filter(|finding| finding.violates_guarantee())
             }),
             error: assessment.current.errors.iter().find_map(|error| match error.kind {
                 ErrorKind::Found { finding, ended } => Some((finding, ended)),
                 _ => None,
             }),
-            calls: Calls::of(&assessment),
+            calls: RequestSummary::of(&assessment),
             flow: assessment.flow.clone(),
-            stories: equivocation,
+            equivocation,
             selected_faults: Vec::from_iter(active_fault),
             assessment,
 
@@ -201,16 +199,16 @@ impl<'a> RunSummary<'a> {
 
     /// Returns the view of the run that this summary was computed from.
     pub(crate) const fn view(&self) -> &'a RunView<'a> {
-        self.moment
+        self.view
     }
 
     pub(crate) const fn session(&self) -> &'a Session {
-        self.moment.session
+        self.view.session
     }
 
     /// Returns the current state of the nodes and the network.
-    pub(crate) const fn scene(&self) -> &'a WorldSnapshot {
-        self.moment.scene
+    pub(crate) const fn snapshot(&self) -> &'a WorldSnapshot {
+        self.view.snapshot
     }
 
     /// Returns whether the overview draws a service graph rather than a protocol's cluster.
@@ -244,30 +242,24 @@ impl<'a> RunSummary<'a> {
     /// fault behind them. That reveals nothing, since anyone who compared the logs would see them.
     pub(crate) fn with_conflicting_values(self) -> RunSummary<'a> {
         let session = self.session();
-        let equivocation = self.stories.or_else(|| {
+        let equivocation = self.equivocation.or_else(|| {
             session.faults().iter().find_map(|(fault, _)| Equivocation::find_first(session, fault))
         });
-        RunSummary { stories: equivocation, ..self }
+        RunSummary { equivocation, ..self }
     }
 
     /// Returns the conflicting values that a Byzantine node has sent.
     pub(crate) const fn equivocation(&self) -> Option<&Equivocation> {
-        self.stories.as_ref()
+        self.equivocation.as_ref()
     }
 
     /// Returns the nodes that have not crashed and consider themselves leader, highest epoch first.
     pub fn leaders(&self) -> Vec<&'a NodeSnapshot> {
-        assessment::leaders(self.scene())
+        assessment::leaders(self.snapshot())
     }
 
-    /// Returns the leader of the highest epoch. Returns `None` if there is no leader, or if two
-    /// nodes claim that epoch in a protocol that allows only one leader.
-    pub fn rightful(&self) -> Option<&'a NodeSnapshot> {
-        self.current_leader()
-    }
-
-    /// The same as `rightful`, which is the released name.
-    pub(super) fn current_leader(&self) -> Option<&'a NodeSnapshot> {
+    /// The same as `current_leader`, which is the released name.
+    pub fn current_leader(&self) -> Option<&'a NodeSnapshot> {
         let leaders = self.leaders();
         let first = *leaders.first()?;
         let has_rival =
@@ -278,7 +270,7 @@ impl<'a> RunSummary<'a> {
 
     /// Returns the running candidate or pre-candidate with the highest epoch.
     pub fn candidate(&self) -> Option<&'a NodeSnapshot> {
-        let candidates = self.scene().nodes.iter().filter(|node| is_running_candidate(node));
+        let candidates = self.snapshot().nodes.iter().filter(|node| is_running_candidate(node));
         candidates.max_by_key(|node| node.status().epoch)
     }
 
@@ -316,7 +308,7 @@ impl<'a> RunSummary<'a> {
 
     /// Returns the number of nodes that have not crashed, and are not on standby or starting.
     pub fn up(&self) -> usize {
-        let nodes = self.scene().nodes.iter().filter(|node| !node.is_crashed());
+        let nodes = self.snapshot().nodes.iter().filter(|node| !node.is_crashed());
         nodes.filter(|node| phase(self.view(), node) == Phase::Running).count()
     }
 
@@ -324,7 +316,8 @@ impl<'a> RunSummary<'a> {
     pub fn unwritten(&self) -> String {
         let fault = self.fault.as_ref().map(|shown| shown.fault.id);
         let targets = fault.and_then(|id| self.session().targets_of(id)).unwrap_or_default();
-        let faulty_nodes = self.scene().nodes.iter().filter(|node| targets.contains(&node.address));
+        let faulty_nodes =
+            self.snapshot().nodes.iter().filter(|node| targets.contains(&node.address));
         match faulty_nodes.map(|node| node.unsynced as usize).sum() {
             0 => "none pending now".to_owned(),
             pending => format!("{} pending", english::count(pending, "write")),
@@ -339,7 +332,7 @@ impl<'a> RunSummary<'a> {
 
     /// Returns the simulated time elapsed since `at`.
     pub fn ago(&self, at: Instant) -> Span {
-        self.scene().now.since(at)
+        self.snapshot().now.since(at)
     }
 }
 
@@ -357,37 +350,37 @@ impl<'a> ShownFault<'a> {
         let (fault, _) = run.faults.iter().find(|(fault, _)| fault.id == assessed.fault.id)?;
         let AssessedFault { status: stage, healed, .. } = *assessed;
         let description = fault_descriptions::describe_with_status(run.session, fault, stage);
-        Some(ShownFault { fault, stage, at: fault.at, healed, did: description })
+        Some(ShownFault { fault, stage, at: fault.at, healed, description })
     }
 }
 
 /// A client that has waited longer than this is shown as waiting, instead of with its last result.
 pub const SHORT: Span = WAITING_MIN;
 
-impl Calls {
-    fn of(assessment: &Assessment<'_>) -> Calls {
+impl RequestSummary {
+    fn of(assessment: &Assessment<'_>) -> RequestSummary {
         let requests = &assessment.current.requests;
-        Calls {
+        RequestSummary {
             ended: requests.counts.total() as usize,
             unanswered: requests.counts.unanswered() as usize,
             late: requests.counts.slow as usize,
             slowest: highest_latency_since(assessment.session, requests.since),
             waiting: requests.longest_wait.map(|wait| (wait.client, wait.waited)),
             waiters: requests.waiters,
-            promised: assessment.session.scenario().bounds.on_time,
+            latency_slo: assessment.session.scenario().bounds.on_time,
         }
     }
 }
 
 /// Returns the clients' open and recent requests, as the oracles have recorded them.
 pub(super) fn request_history(session: &Session) -> &History {
-    session.panel().truth().history()
+    session.oracles().truth().history()
 }
 
 fn highest_latency_since(session: &Session, since: Instant) -> Span {
     let mut highest = Span::ZERO;
     for request in request_history(session).recent().rev() {
-        let Some((returned_at, ..)) = request.returned else { continue };
+        let Some((returned_at, ..)) = request.response else { continue };
         if returned_at < since {
             break;
         }

@@ -26,7 +26,7 @@ pub struct Votes {
 
 /// Replication progress of the newest entry in the leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Copies {
+pub struct ReplicationProgress {
     /// Number of voting members that have the entry and have not crashed.
     pub have: usize,
     /// Number of replicas that must have the entry to form a quorum.
@@ -38,7 +38,7 @@ pub struct Copies {
 /// Counts the votes of the candidate that is closest to winning the highest term.
 pub fn votes(summary: &RunSummary<'_>) -> Option<Votes> {
     let epoch = summary.candidate()?.status().epoch;
-    let rivals = summary.scene().nodes.iter().filter(|node| node.status().epoch == epoch);
+    let rivals = summary.snapshot().nodes.iter().filter(|node| node.status().epoch == epoch);
     let counted = rivals.filter_map(|node| votes_for(summary, node)).take(CANDIDATES_MAX);
     counted.max_by_key(|votes| votes.have)
 }
@@ -66,14 +66,14 @@ pub(crate) fn votes_for(summary: &RunSummary<'_>, candidate: &NodeSnapshot) -> O
         }
     }
 
-    let quorum = session.quorum(summary.scene())?;
+    let quorum = session.quorum(summary.snapshot())?;
     let all = quorum.voters.len();
     Some(Votes { candidate: candidate.address, have: votes.min(all), need: quorum.to_elect, all })
 }
 
 /// Counts the replicas of the leader's newest log entry. Returns `None` if there is no leader or
 /// log entry, or if the logs have diverged.
-pub fn copies(summary: &RunSummary<'_>) -> Option<Copies> {
+pub fn copies(summary: &RunSummary<'_>) -> Option<ReplicationProgress> {
     if !summary.session().facts().replicates_log || summary.is_forked() {
         return None;
     }
@@ -85,14 +85,19 @@ pub fn copies(summary: &RunSummary<'_>) -> Option<Copies> {
     }
 
     let voting = summary.assessment.cluster.voting.as_ref()?;
-    let voters = summary.scene().nodes.iter().filter(|node| voting.voters.contains(&node.address));
+    let voters =
+        summary.snapshot().nodes.iter().filter(|node| voting.voters.contains(&node.address));
     let replicas = voters.filter(|node| node.status().length >= log_length && !node.is_crashed());
-    Some(Copies { have: replicas.count(), need: voting.needed, all: voting.voters.len() })
+    Some(ReplicationProgress {
+        have: replicas.count(),
+        need: voting.needed,
+        all: voting.voters.len(),
+    })
 }
 
 /// Returns the node whose election timeout expires next, and the time remaining.
 pub fn next_to_ask(summary: &RunSummary<'_>) -> Option<(Address, Span)> {
-    let nodes = &summary.scene().nodes;
+    let nodes = &summary.snapshot().nodes;
     if nodes.len() > TIMER_NODES_MAX {
         return None;
     }
@@ -109,5 +114,5 @@ fn time_to_election(summary: &RunSummary<'_>, node: Address) -> Option<Span> {
     let mut timers = summary.session().timers(node).into_iter();
     let timer =
         timers.find(|timer| TimerPurpose::of(timer.name) == Some(TimerPurpose::Election))?;
-    Some(timer.due.since(summary.scene().now))
+    Some(timer.due.since(summary.snapshot().now))
 }

@@ -5,8 +5,6 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::Page;
-#[doc(hidden)]
-pub use crate::compat::types::tui_overview_slide_caption::*;
 use crate::talks::audience_votes::answer_letter;
 use crate::tui::overview::RowAllocator;
 use crate::tui::views::view_inputs::ViewOptions;
@@ -27,7 +25,7 @@ pub struct Card {
     /// Title of the simulation run on screen. Empty unless the talk has several runs.
     pub run: String,
     /// The main statement or question.
-    pub says: String,
+    pub statement: String,
     /// The answers that the audience votes on.
     pub answers: Vec<AnswerOption>,
     /// The full-screen slide to show instead of the run's overview during this step, if any.
@@ -41,12 +39,12 @@ pub struct AnswerOption {
     pub text: String,
     /// The audience's votes for this answer, as text. Empty while the votes are hidden to avoid
     /// biasing the audience.
-    pub hands: String,
+    pub votes: String,
     /// Whether the answer is correct, or `None` until the result is revealed.
     pub right: Option<bool>,
     /// Why the answer is correct, or the misconception behind it. Empty until the result is
     /// revealed.
-    pub behind: String,
+    pub reason: String,
 }
 
 impl AnswerOption {
@@ -71,7 +69,7 @@ impl AnswerOption {
     /// Lays out the answer's text, votes and explanation. Tries four layouts, from the most
     /// compact, and returns the first that fits.
     fn rows(&self, columns: &AnswerColumns) -> Vec<Spans> {
-        let AnswerOption { text, hands: votes, behind: explanation, .. } = self;
+        let AnswerOption { text, votes, reason: explanation, .. } = self;
         let style = self.style();
         let width = columns.total;
         let padded_text = (style, padded(text, columns.text));
@@ -110,7 +108,7 @@ impl Card {
     /// Wraps the caption into rows of `width` columns.
     pub fn rows(&self, width: usize) -> Vec<Vec<(StyleRole, String)>> {
         let run = spans::paragraph(StyleRole::Accent, &self.run, width);
-        let caption = spans::paragraph(StyleRole::Title, &self.says, width);
+        let caption = spans::paragraph(StyleRole::Title, &self.statement, width);
         [run, caption, self.answer_rows(width)].concat()
     }
 
@@ -120,8 +118,8 @@ impl Card {
         let columns = AnswerColumns {
             total: width.saturating_sub(PREFIX_WIDTH),
             text: self.column_width(|answer| &answer.text),
-            votes: self.column_width(|answer| &answer.hands),
-            explanation: self.column_width(|answer| &answer.behind),
+            votes: self.column_width(|answer| &answer.votes),
+            explanation: self.column_width(|answer| &answer.reason),
         };
         let mut all_rows = Vec::new();
         for (index, answer) in self.answers.iter().enumerate() {
@@ -203,12 +201,13 @@ mod tests {
     fn answers_are_aligned_in_columns() {
         let line = |text: &str, hands: &str, right, behind: &str| AnswerOption {
             text: text.to_owned(),
-            hands: hands.to_owned(),
+            votes: hands.to_owned(),
             right: Some(right),
-            behind: behind.to_owned(),
+            reason: behind.to_owned(),
         };
         let answers = vec![line("At once", "12 → 3", false, "why"), line("Later", "3", true, "")];
-        let card = Card { says: "When do they notice?".to_owned(), answers, ..Card::default() };
+        let card =
+            Card { statement: "When do they notice?".to_owned(), answers, ..Card::default() };
         let rows = card.rows(26).into_iter().map(|row| {
             row.into_iter().map(|(_, text)| text).collect::<String>().trim_end().to_owned()
         });

@@ -35,7 +35,7 @@ pub enum Page {
     /// The title of a talk, and definitions of its terms.
     Title(String, Vec<Row>),
     /// A question that the audience votes on.
-    Asks,
+    Question,
     /// The audience's votes on a question, as bars.
     Votes(Votes),
     /// A table that compares runs, and a note to show below the table.
@@ -67,7 +67,7 @@ pub fn draw(
             draw_table(definitions, options, &mut rows, buf);
         }
         // A question, above the diagram of the cluster or the services.
-        Page::Asks => {
+        Page::Question => {
             let summary = RunSummary::read(run);
             header::draw(&summary, options, controls, rows.top(1), buf);
             rows.skip_top_row();

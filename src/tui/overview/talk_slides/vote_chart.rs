@@ -60,7 +60,7 @@ pub(super) fn draw(
     buf: &mut Buffer,
 ) {
     let width = rows.remaining.width;
-    for row in spans::paragraph(StyleRole::Title, &card.says, width.into()) {
+    for row in spans::paragraph(StyleRole::Title, &card.statement, width.into()) {
         draw_row(&row, options, rows.top(1), buf);
     }
     draw_row(&legend(votes), options, rows.top(1), buf);

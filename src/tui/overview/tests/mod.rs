@@ -18,10 +18,10 @@ fn drawn(lab: &Lab, (width, height): (u16, u16), theme: &Theme) -> String {
     let active = lab.session.active_findings();
     let run = RunView {
         session: &lab.session,
-        scene: &lab.scene,
-        standing: &active,
+        snapshot: &lab.snapshot,
+        active_findings: &active,
         faults: &lab.faults,
-        chains: &lab.chains,
+        chains: &lab.explanations,
     };
     let (options, keymap) = (ViewOptions::at_rest(theme), Keymap::default());
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));

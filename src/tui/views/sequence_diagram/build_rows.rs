@@ -312,7 +312,7 @@ fn message_rows<'a>(
         .records
         .iter()
         .copied()
-        .filter(|record| matches!(record.what, EventKind::Life(_)))
+        .filter(|record| matches!(record.what, EventKind::StateChanged(_)))
         .collect();
 
     let mut rows = Vec::new();
@@ -338,7 +338,8 @@ fn is_same_broadcast(a: &MessagePath, b: &MessagePath) -> bool {
     a.from == b.from
         && a.sent_at == b.sent_at
         && a.detail.kind == b.detail.kind
-        && message_label::word(&a.detail, None) == message_label::word(&b.detail, None)
+        && message_label::message_name(&a.detail, None)
+            == message_label::message_name(&b.detail, None)
 }
 
 /// Returns whether a message is slow, or its sender has one of `state_changes` while it is in

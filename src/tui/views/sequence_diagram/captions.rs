@@ -13,7 +13,7 @@ use crate::lab::text::message_fields::ArrowLabel;
 use crate::lab::text::{diagram_captions, message_label};
 use crate::sim::client::CALL;
 use crate::sim::{ClientReport, EventKind, ProcessState, ProtocolEvent, Record, Role};
-use crate::tui::widgets::event_glyphs::span;
+use crate::tui::widgets::event_glyphs::format_duration;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The text beside one row.
@@ -112,7 +112,7 @@ fn unusual_outcome(message: &Message<'_>) -> Option<String> {
         return None;
     }
     let path = &message.receivers[0];
-    Some(format!("took {}", span(path.ended_at()?.since(path.sent_at))))
+    Some(format!("took {}", format_duration(path.ended_at()?.since(path.sent_at))))
 }
 
 /// Returns whether a message is a client request that a timer sent again. Only the `Arrival` timer
@@ -130,13 +130,13 @@ pub(super) fn local_event_caption(record: &Record, window: &TraceWindow<'_>) -> 
     // `Life` is a change of process state. `Active` is the colour of an active fault, and marks its
     // direct effects: a crash, a pause, and corrupted or lost state.
     let style = match &record.what {
-        EventKind::Life(ProcessState::Up)
+        EventKind::StateChanged(ProcessState::Up)
         | EventKind::Switched { .. }
-        | EventKind::Client(ClientReport::Judged { .. }) => StyleRole::Title,
-        EventKind::Life(_) | EventKind::Corrupted { .. } | EventKind::Forgot { .. } => {
+        | EventKind::Client(ClientReport::HealthChanged { .. }) => StyleRole::Title,
+        EventKind::StateChanged(_) | EventKind::Corrupted { .. } | EventKind::Forgot { .. } => {
             StyleRole::Active
         }
-        EventKind::Client(ClientReport::GaveUp { .. }) => StyleRole::Failure,
+        EventKind::Client(ClientReport::Abandoned { .. }) => StyleRole::Failure,
         EventKind::Noted(event) => match event {
             // The node became the leader or the primary.
             ProtocolEvent::Role { role, .. } if role.is_leader_or_primary() => StyleRole::Leader,
@@ -144,7 +144,7 @@ pub(super) fn local_event_caption(record: &Record, window: &TraceWindow<'_>) -> 
             ProtocolEvent::Decided { .. } => StyleRole::Leader,
             // A full queue, an exhausted connection pool, or a degraded node.
             ProtocolEvent::Overloaded { .. }
-            | ProtocolEvent::Taken { .. }
+            | ProtocolEvent::PoolExhausted { .. }
             | ProtocolEvent::Impaired { .. } => StyleRole::Error,
             _ => StyleRole::Title,
         },

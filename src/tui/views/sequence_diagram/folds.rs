@@ -9,7 +9,7 @@ use crate::english;
 use crate::lab::scenario::message_facts::Purpose;
 use crate::sim::client::{ANSWER, PING};
 use crate::sim::{ClientReport, EventId, EventKind, Span};
-use crate::tui::widgets::event_glyphs::span;
+use crate::tui::widgets::event_glyphs::format_duration;
 
 /// A collapsed time gap between two shown rows, or after the last one.
 #[derive(Clone, Debug)]
@@ -35,7 +35,7 @@ impl Fold {
     /// Returns the caption: the gap's duration, and a count of the most important kind of hidden
     /// event.
     pub(super) fn text(&self, diagram_rows: &[DiagramRow<'_>]) -> String {
-        let duration = span(self.duration);
+        let duration = format_duration(self.duration);
         let kinds = self.hidden_rows(diagram_rows).iter().filter_map(HiddenKind::of);
         // `HiddenKind` is ordered by importance, so the minimum is the most important kind.
         let Some(main_kind) = kinds.clone().min() else {
@@ -85,7 +85,9 @@ impl HiddenKind {
         }
         match &row.content {
             RowContent::LocalEvent(record) => match record.what {
-                EventKind::Client(ClientReport::GaveUp { .. }) => Some(HiddenKind::ClientTimeout),
+                EventKind::Client(ClientReport::Abandoned { .. }) => {
+                    Some(HiddenKind::ClientTimeout)
+                }
                 _ => None,
             },
             RowContent::Annotation(_) => None,

@@ -298,7 +298,7 @@ impl Reaction {
                 | ProtocolEvent::Role { role: Role::Leader | Role::Primary, .. },
             )
             | EventKind::Client(ClientReport::Returned { .. }) => Some(Reaction::Completes),
-            EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+            EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
                 let (version, writer) = stored.version;
                 Some(Reaction::Stores(Write { key: stored.key, version, writer }))
             }

@@ -92,7 +92,7 @@ pub(super) fn local_event_priority(
 ) -> Priority {
     match &record.what {
         // A process changed its state, or a mechanism was switched on or off.
-        EventKind::Life(_) | EventKind::Switched { .. } => Priority::Major,
+        EventKind::StateChanged(_) | EventKind::Switched { .. } => Priority::Major,
         // A fault corrupted or erased a node's state.
         EventKind::Corrupted { .. } | EventKind::Forgot { .. } => Priority::Major,
         // Show a timer only if its expiry had an effect, which is then the next record.
@@ -102,7 +102,7 @@ pub(super) fn local_event_priority(
             timer_priority(timer)
         }
         EventKind::Noted(event) => protocol_event_priority(event, record, window, history, seen),
-        EventKind::Client(ClientReport::GaveUp { .. } | ClientReport::Judged { .. }) => {
+        EventKind::Client(ClientReport::Abandoned { .. } | ClientReport::HealthChanged { .. }) => {
             Priority::Warning
         }
         EventKind::Client(ClientReport::Avoided { .. } | ClientReport::Circuit { .. }) => {
@@ -159,7 +159,7 @@ fn protocol_event_priority(
             seen.record_report("suspects", *node, record.at, priority)
         }
         // The failure detector declares the node dead.
-        ProtocolEvent::Buries(node) => {
+        ProtocolEvent::DeclaredDead(node) => {
             seen.record_report("buries", *node, record.at, Priority::Major)
         }
         ProtocolEvent::Trusts(node) => {
@@ -179,11 +179,11 @@ fn protocol_event_priority(
         // end of an overload, an exhausted connection pool or a degradation.
         ProtocolEvent::Accuses { .. }
         | ProtocolEvent::Overloaded { .. }
-        | ProtocolEvent::Taken { .. }
+        | ProtocolEvent::PoolExhausted { .. }
         | ProtocolEvent::Instance(_)
-        | ProtocolEvent::Relieved
+        | ProtocolEvent::OverloadCleared
         | ProtocolEvent::Impaired { .. }
-        | ProtocolEvent::Mended { .. }
+        | ProtocolEvent::Recovered { .. }
         | ProtocolEvent::Repairs => Priority::Major,
         _ => Priority::Minor,
     }

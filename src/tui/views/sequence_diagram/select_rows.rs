@@ -355,7 +355,9 @@ impl RowSelection<'_> {
 /// Returns whether a row is a crash or a fault injection.
 fn is_fault(row: &DiagramRow<'_>) -> bool {
     match &row.content {
-        RowContent::LocalEvent(record) => record.what == EventKind::Life(ProcessState::Down),
+        RowContent::LocalEvent(record) => {
+            record.what == EventKind::StateChanged(ProcessState::Down)
+        }
         // Only the annotation of an injection has the style of an active fault.
         RowContent::Annotation(annotation) => annotation.style == StyleRole::Active,
         RowContent::Message(_) => false,

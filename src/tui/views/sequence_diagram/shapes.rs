@@ -167,7 +167,9 @@ fn arrow_end(message: &Message<'_>, path: &MessagePath, to: usize) -> End {
 /// Returns the mark of a local event. Its caption says what it is.
 const fn mark(record: &Record) -> Shape {
     match &record.what {
-        EventKind::Life(state) => message_chart::local_event_shape(EntryKind::ProcessState(*state)),
+        EventKind::StateChanged(state) => {
+            message_chart::local_event_shape(EntryKind::ProcessState(*state))
+        }
         EventKind::Fired { .. } => message_chart::local_event_shape(EntryKind::Timeout),
         EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_leader_or_primary() => {
             message_chart::local_event_shape(EntryKind::Elected)
@@ -176,10 +178,10 @@ const fn mark(record: &Record) -> Shape {
             Shape::Note(Some('✓'), StyleRole::Leader)
         }
         // The node suspects another, or declares it dead.
-        EventKind::Noted(ProtocolEvent::Suspects(_) | ProtocolEvent::Buries(_)) => {
+        EventKind::Noted(ProtocolEvent::Suspects(_) | ProtocolEvent::DeclaredDead(_)) => {
             Shape::Note(Some('?'), StyleRole::Title)
         }
-        EventKind::Client(ClientReport::GaveUp { .. }) => {
+        EventKind::Client(ClientReport::Abandoned { .. }) => {
             Shape::Note(Some('╳'), StyleRole::Failure)
         }
         _ => Shape::Blank,

@@ -51,9 +51,9 @@ impl TraceBuilder {
     fn new(nodes: u16, leads: bool) -> TraceBuilder {
         let node = |k| NodeSnapshot {
             address: Address::Node(k),
-            glance: crate::sim::NodeStatus::default(),
-            life: ProcessState::Up,
-            mood: crate::sim::CrashDurability::Durable,
+            status: crate::sim::NodeStatus::default(),
+            process_state: ProcessState::Up,
+            durability: crate::sim::CrashDurability::Durable,
             unsynced: 0,
             inbox: 0,
             clock_offset_us: 0,
@@ -67,10 +67,10 @@ impl TraceBuilder {
             ..TraceBuilder::default()
         };
         for node in &mut trace.scene.nodes {
-            node.glance.epoch = 1;
+            node.status.epoch = 1;
         }
         if leads {
-            trace.scene.nodes[0].glance.role = Role::Leader;
+            trace.scene.nodes[0].status.role = Role::Leader;
             trace.add(
                 0,
                 N1,
@@ -244,22 +244,22 @@ fn ascii_diagram_shows_the_same_content() {
 fn gaps_are_folded_and_a_crash_starts_a_bar() {
     let mut trace = TraceBuilder::new(3, true);
     let fault = trace.add(286, N1, None, EventKind::Injected(FaultId(1)));
-    trace.add(286, N1, Some(fault), EventKind::Life(ProcessState::Down));
+    trace.add(286, N1, Some(fault), EventKind::StateChanged(ProcessState::Down));
     let call = trace.request(418, Op::Read { key: 1 });
     let summary = MessageSummary::new(&CALL, [1, 1, 0, 0]);
     let why = DropReason::Down;
-    trace.add(427, N1, Some(call), EventKind::Withheld { from: CLIENT, detail: summary, why });
+    trace.add(427, N1, Some(call), EventKind::Dropped { from: CLIENT, detail: summary, why });
     let waited = trace.add(450, N3, None, EventKind::Fired { timer: "election timeout" });
     let ask = MessageSummary::new(raft_kind("RequestVote"), [2, 1, 4, 0]);
     let [lost, asked] = [N1, N2].map(|to| trace.send(450, (N3, to), ask, waited));
-    trace.add(452, N1, Some(lost), EventKind::Withheld { from: N3, detail: ask, why });
+    trace.add(452, N1, Some(lost), EventKind::Dropped { from: N3, detail: ask, why });
     let delivered = trace.deliver(455, asked);
     let yes = MessageSummary::new(raft_kind("Vote"), [2, 1, 0, 0]);
     let sent = trace.send(455, (N2, N3), yes, delivered);
     let (sent_at, due) = (Instant(455_000), Instant(465_000));
-    trace.scene.flights = vec![Flight { from: N2, to: N3, detail: yes, sent_at, due, sent }];
+    trace.scene.flights = vec![Flight { from: N2, to: N3, summary: yes, sent_at, due, sent }];
     trace.scene.now = Instant(460_000);
-    trace.scene.nodes[0].life = ProcessState::Down;
+    trace.scene.nodes[0].process_state = ProcessState::Down;
     trace.remarks.push(Annotation {
         record_id: EventId(2),
         captions: vec!["no leader".to_owned()],
@@ -300,8 +300,14 @@ fn crash(until_ms: u64) -> Session {
 }
 
 fn drawn(session: &Session, event: Option<EventId>, opened: Option<EventId>) -> (String, Vec<Hit>) {
-    let (scene, active, faults) = (session.scene(), session.active_findings(), session.faults());
-    let run = RunView { session, scene: &scene, standing: &active, faults: &faults, chains: &[] };
+    let (scene, active, faults) = (session.snapshot(), session.active_findings(), session.faults());
+    let run = RunView {
+        session,
+        snapshot: &scene,
+        active_findings: &active,
+        faults: &faults,
+        chains: &[],
+    };
     let theme = Theme::default();
     let options = ViewOptions { event, ..ViewOptions::at_rest(&theme) };
     let (mut buf, mut hits) = (Buffer::empty(Rect::new(0, 0, 100, 18)), Vec::new());
@@ -368,9 +374,14 @@ fn counts_at_quorum(protocol: &str, nodes: u16, down: u16) -> BTreeSet<usize> {
     let (mut counts, theme) = (BTreeSet::new(), Theme::default());
     for tenths in 1..=15 {
         session.advance_to(Instant(tenths * 100_000), u64::MAX);
-        let scene = session.scene();
-        let run =
-            RunView { session: &session, scene: &scene, standing: &[], faults: &[], chains: &[] };
+        let scene = session.snapshot();
+        let run = RunView {
+            session: &session,
+            snapshot: &scene,
+            active_findings: &[],
+            faults: &[],
+            chains: &[],
+        };
         let window = TraceWindow::read(&run, &ViewOptions::at_rest(&theme));
         let paths = build_rows::read_message_paths(&window);
         for row in build_rows::build_rows(&window, &paths, &window.history()) {

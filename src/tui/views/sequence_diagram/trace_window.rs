@@ -157,10 +157,10 @@ impl<'a> TraceWindow<'a> {
             earlier_transitions: earlier_transitions(session, EventId(first)),
             until: EventId(until),
             ends_at_present: until == next,
-            snapshot: run.scene,
+            snapshot: run.snapshot,
             terminology: run.terminology(),
             latency: session.scenario().network.longest_latency(),
-            quorum: session.quorum(run.scene),
+            quorum: session.quorum(run.snapshot),
             annotations: annotations(run, EventId(first), EventId(until)),
             chain_records: chain.map_or_else(Vec::new, |chain| chain.path.clone()),
             shows_values: true,
@@ -233,10 +233,10 @@ const fn align_down(id: u32) -> u32 {
 /// Finds the last process state changes and elections before a record.
 fn earlier_transitions(session: &Session, first: EventId) -> Vec<&Record> {
     let earlier = session.milestones().rev().skip_while(|milestone| milestone.record >= first);
-    let transitions = earlier.take(MILESTONES_MAX).filter(|milestone| match milestone.what {
-        MilestoneEvent::Life(..) => true,
+    let transitions = earlier.take(MILESTONES_MAX).filter(|milestone| match milestone.event {
+        MilestoneEvent::StateChanged(..) => true,
         // A leader at time zero was configured, not elected.
-        MilestoneEvent::Leads { .. } => milestone.at > Instant::ZERO,
+        MilestoneEvent::Elected { .. } => milestone.at > Instant::ZERO,
         _ => false,
     });
     transitions
@@ -392,5 +392,5 @@ const fn canonical_property(property: &'static str) -> &'static str {
 /// node. It is taken to do so if one of the next two records is such a change.
 fn changes_process_state(session: &Session, id: EventId) -> bool {
     let mut next_records = (id.0 + 1..=id.0 + 2).filter_map(|id| session.record(EventId(id)));
-    next_records.any(|record| matches!(record.what, EventKind::Life(_)))
+    next_records.any(|record| matches!(record.what, EventKind::StateChanged(_)))
 }

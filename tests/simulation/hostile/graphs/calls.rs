@@ -43,7 +43,7 @@ impl Calls {
                 }
             }
             EventKind::Client(
-                ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. },
+                ClientReport::Returned { call, .. } | ClientReport::Abandoned { call, .. },
             ) => {
                 self.unanswered.remove(&call.key());
             }
@@ -59,8 +59,8 @@ impl Calls {
         now: Instant,
         graph: &ServiceGraph,
     ) -> Option<&'static str> {
-        let users = graph.parts.iter().find(|part| part.is_outside())?;
-        let settings = users.spec.needs.get(&graph.of(instance)?.name)?;
+        let users = graph.services.iter().find(|part| part.is_outside())?;
+        let settings = users.spec.depends_on.get(&graph.service_of(instance)?.name)?;
         // A deadline can end an attempt at any time.
         let times_out_at = if settings.deadline.is_some() { now } else { now + settings.timeout };
         let before = self.unanswered.insert(request, Unanswered { instance, times_out_at })?;

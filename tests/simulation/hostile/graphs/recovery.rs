@@ -46,7 +46,7 @@ pub struct Recovery {
 }
 
 fn first_instance(graph: &ServiceGraph, who: Address) -> Address {
-    graph.of(who).map_or(who, |service| Address::Node(service.first))
+    graph.service_of(who).map_or(who, |service| Address::Node(service.first_instance))
 }
 
 impl Recovery {
@@ -64,7 +64,9 @@ impl Recovery {
                 self.served += 1;
                 false
             }
-            EventKind::Client(ClientReport::Returned { .. } | ClientReport::GaveUp { .. }) => true,
+            EventKind::Client(ClientReport::Returned { .. } | ClientReport::Abandoned { .. }) => {
+                true
+            }
             EventKind::Client(ClientReport::Saw(Sample { node, answered: true, .. })) => {
                 self.signs.insert((*node, Sign::Serves(who)));
                 false
@@ -86,7 +88,8 @@ impl Recovery {
                 true
             }
             EventKind::Noted(event) => {
-                let is_replica = graph.of(who).is_some_and(|own| own.spec.replica_of.is_some());
+                let is_replica =
+                    graph.service_of(who).is_some_and(|own| own.spec.replica_of.is_some());
                 self.of(who).observe(event);
                 // A replica that steps down keeps serving.
                 self.of(who).is_demoted &= !is_replica;
@@ -105,8 +108,8 @@ impl Recovery {
 
     /// Looks at each instance's resources and timers.
     pub fn sample(&mut self, world: &dyn Sim, graph: &ServiceGraph) {
-        for service in graph.parts.iter().filter(|part| !part.is_outside()) {
-            for instance in service.copies() {
+        for service in graph.services.iter().filter(|part| !part.is_outside()) {
+            for instance in service.instances() {
                 if is_idle(world, instance) {
                     self.signs.insert((instance, Sign::Idle));
                 }
@@ -125,8 +128,8 @@ impl Recovery {
         if self.served < STREAK {
             return Some(format!("failures continue: {}", self.setback));
         }
-        for service in graph.parts.iter().filter(|part| !part.is_outside()) {
-            for instance in service.copies() {
+        for service in graph.services.iter().filter(|part| !part.is_outside()) {
+            for instance in service.instances() {
                 for sign in self.expected_signs(instance, service, graph) {
                     if !self.signs.contains(&(instance, sign)) {
                         let problems = self.of(instance).problems.clone();
@@ -154,7 +157,7 @@ impl Recovery {
         let timers = [
             ("health check", !service.callers.is_empty()),
             ("liveness probe", spec.liveness.is_some() && !is_on_standby),
-            ("renewal", spec.keeps.is_some()),
+            ("renewal", spec.cache.is_some()),
             ("metrics timer", spec.autoscale.is_some()),
             ("lease renewal timer", spec.lease.is_some()),
             ("replication timer", spec.replica_of.is_some()),
@@ -168,9 +171,14 @@ impl Recovery {
             return signs;
         }
         signs.push(Sign::Unimpaired);
-        for caller in graph.parts.iter().filter(|part| is_on_request_path(part, graph)) {
-            if caller.spec.needs.get(&service.name).is_some_and(|call| !call.times.is_never()) {
-                signs.extend(caller.copies().next().map(Sign::Serves));
+        for caller in graph.services.iter().filter(|part| is_on_request_path(part, graph)) {
+            if caller
+                .spec
+                .depends_on
+                .get(&service.name)
+                .is_some_and(|call| !call.per_request.is_never())
+            {
+                signs.extend(caller.instances().next().map(Sign::Serves));
             }
         }
         signs
@@ -182,9 +190,9 @@ impl Recovery {
         graph: &ServiceGraph,
     ) -> Option<&'static str> {
         let name = &replica.spec.replica_of.as_ref()?.primary;
-        let primary = graph.parts.iter().find(|part| part.name == *name)?;
-        let is_demoted = self.of(Address::Node(primary.first)).is_demoted;
-        match (is_demoted, self.of(Address::Node(replica.first)).claims_promotion) {
+        let primary = graph.services.iter().find(|part| part.name == *name)?;
+        let is_demoted = self.of(Address::Node(primary.first_instance)).is_demoted;
+        match (is_demoted, self.of(Address::Node(replica.first_instance)).claims_promotion) {
             (true, false) => Some("there is no primary"),
             (false, true) => Some("there are two primaries"),
             (true, true) if orders_failback(graph) => Some("the failback is not complete"),
@@ -202,32 +210,32 @@ impl Reported {
             ProtocolEvent::Instance(InstanceEvent::Demoted { .. }) => self.is_demoted = true,
             ProtocolEvent::Instance(InstanceEvent::Promoted) => self.is_demoted = false,
             ProtocolEvent::Impaired { by } => _ = self.problems.insert(by),
-            ProtocolEvent::Mended { by } => _ = self.problems.remove(by),
-            ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
+            ProtocolEvent::Recovered { by } => _ = self.problems.remove(by),
+            ProtocolEvent::Overloaded { .. } | ProtocolEvent::PoolExhausted { .. } => {
                 self.problems.insert(OVERLOAD);
             }
-            ProtocolEvent::Relieved => _ = self.problems.remove(OVERLOAD),
+            ProtocolEvent::OverloadCleared => _ = self.problems.remove(OVERLOAD),
             _ => {}
         }
     }
 }
 
 fn is_idle(world: &dyn Sim, instance: Address) -> bool {
-    let load = world.pressure(instance).expect("it is a service");
+    let load = world.utilisation(instance).expect("it is a service");
     let report = world.inspect(instance, 0).expect("it is a node").report;
     let has_backlog = report.rows.iter().any(|(name, value)| *name == "backlog" && value != "0");
-    let are_pools_free = load.pools.iter().all(|pool| pool.taken.0 + pool.waiting == 0);
+    let are_pools_free = load.pools.iter().all(|pool| pool.in_use.0 + pool.waiting == 0);
     load.workers.0 + load.queue.0 == 0 && are_pools_free && !has_backlog
 }
 
 /// Returns whether users' requests lead to calls from a service.
 fn is_on_request_path(service: &ResolvedService, graph: &ServiceGraph) -> bool {
-    let index = graph.parts.iter().position(|part| part.name == service.name);
+    let index = graph.services.iter().position(|part| part.name == service.name);
     let is_reached = |users: &ResolvedService| index.is_some_and(|index| users.reaches[index]);
-    service.is_outside() || graph.parts.iter().filter(|part| part.is_outside()).any(is_reached)
+    service.is_outside() || graph.services.iter().filter(|part| part.is_outside()).any(is_reached)
 }
 
 fn orders_failback(graph: &ServiceGraph) -> bool {
-    let teams = graph.parts.iter().filter_map(|part| part.spec.repairs.as_ref());
-    teams.flat_map(|team| &team.actions).any(|action| action.does == Action::Promote)
+    let teams = graph.services.iter().filter_map(|part| part.spec.repairs.as_ref());
+    teams.flat_map(|team| &team.actions).any(|action| action.effect == Action::Promote)
 }

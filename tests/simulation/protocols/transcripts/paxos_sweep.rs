@@ -45,8 +45,9 @@ impl Inspectable for Paxos {
         let flexible = seed & 16 > 0;
         let accept_quorum = flexible.then_some(1 + nodes / 3);
         let prepare_quorum = accept_quorum.map(|accept| nodes + 1 - accept);
-        let back_off = seed & 8 > 0;
-        let spec = PaxosSpec { back_off, prepare_quorum, accept_quorum, ..PaxosSpec::default() };
+        let proposer_backoff = seed & 8 > 0;
+        let spec =
+            PaxosSpec { proposer_backoff, prepare_quorum, accept_quorum, ..PaxosSpec::default() };
         (Paxos::new(nodes, spec), nodes)
     }
 
@@ -74,9 +75,13 @@ impl Inspectable for MultiPaxos {
         let flexible = seed & 16 > 0;
         let accept_quorum = flexible.then_some(1 + nodes / 3);
         let prepare_quorum = accept_quorum.map(|accept| nodes + 1 - accept);
-        let back_off = seed & 8 > 0;
-        let spec =
-            MultiPaxosSpec { back_off, prepare_quorum, accept_quorum, ..MultiPaxosSpec::default() };
+        let proposer_backoff = seed & 8 > 0;
+        let spec = MultiPaxosSpec {
+            proposer_backoff,
+            prepare_quorum,
+            accept_quorum,
+            ..MultiPaxosSpec::default()
+        };
         (MultiPaxos::new(nodes, spec), nodes)
     }
 

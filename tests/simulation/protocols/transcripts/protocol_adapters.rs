@@ -63,7 +63,7 @@ pub fn safety_of(entry: &Entry) -> Vec<&'static str> {
         matches!(grade, Some(Severity::Breach | Severity::Failure))
             && !UNCHECKED_PROPERTIES.contains(property)
     };
-    entry.judged.iter().copied().filter(grave).collect()
+    entry.properties.iter().copied().filter(grave).collect()
 }
 
 impl Scriptable for Raft {

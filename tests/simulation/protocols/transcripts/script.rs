@@ -190,7 +190,7 @@ fn lie<P: Scriptable>(
 ) -> Fallible<()> {
     let byzantine = next_node(args)?;
     let says = match args.next_pos().ok_or("which lie?")? {
-        "contrary" => LieKind::Contrary,
+        "contrary" => LieKind::Opposite,
         "value" => LieKind::Value,
         "denial" => LieKind::Denial,
         other => return Err(format!("no lie is called {other}").into()),

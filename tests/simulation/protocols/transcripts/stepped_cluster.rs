@@ -148,7 +148,7 @@ impl<P: Scriptable> SteppedCluster<P> {
     pub fn boot(&mut self, node: u16) {
         let me = Address::Node(node);
         if std::mem::replace(&mut self.member(node).has_booted, true) {
-            self.record(me, EventKind::Life(ProcessState::Up));
+            self.record(me, EventKind::StateChanged(ProcessState::Up));
         }
         self.record(me, EventKind::Booted);
         let mut out = self.outbox(node);
@@ -163,14 +163,14 @@ impl<P: Scriptable> SteppedCluster<P> {
         member.state = None;
         member.held.clear();
         member.armed.clear();
-        self.record(Address::Node(node), EventKind::Life(ProcessState::Down));
+        self.record(Address::Node(node), EventKind::StateChanged(ProcessState::Down));
     }
 
     /// Crashes a node. The durability mode `durability` decides which writes survive.
     pub fn crash(&mut self, node: u16, durability: CrashDurability) {
         self.stop(node);
         let disk = &mut self.member(node).disk;
-        disk.mood = durability;
+        disk.durability = durability;
         let gone = disk.crash(Instant::ZERO);
         let _ = writeln!(self.text, "n{node} crashes; its disk forgets {gone} writes");
     }
@@ -283,7 +283,7 @@ impl<P: Scriptable> SteppedCluster<P> {
         let heard = self.responses.entry(call.key()).or_default();
         heard.insert(node, outcome);
         let same = heard.values().filter(|other| **other == outcome).count();
-        if same >= usize::from(self.protocol.calls().matching)
+        if same >= usize::from(self.protocol.request_routing().matching)
             && let Some(op) = self.open_requests.remove(&call.key())
         {
             self.responses.remove(&call.key());
@@ -333,8 +333,9 @@ impl<P: Scriptable> SteppedCluster<P> {
     pub fn lie(&mut self, signer: &ByzantineSigner, fits: impl Fn(&Flight<P::Msg>) -> bool) {
         let (me, says) = (signer.me(), signer.lie_kind());
         let node = NodeSelector::Only(vec![me]);
-        let primitive = Arc::new(FaultPrimitive::Lie { node, lie: Lie::Tell { says, to: None } });
-        self.record(me, EventKind::Pulled { fault: FaultId(1), lever: primitive });
+        let primitive =
+            Arc::new(FaultPrimitive::Lie { node, lie: Lie::Forge { kind: says, to: None } });
+        self.record(me, EventKind::PrimitiveApplied { fault: FaultId(1), primitive: primitive });
         for k in 0..self.flights.len() {
             let Flight { from, to, ref msg } = self.flights[k];
             let Some(state) = self.state(from).filter(|_| fits(&self.flights[k])) else { continue };
@@ -404,10 +405,10 @@ impl<P: Scriptable> SteppedCluster<P> {
                 continue;
             };
             let status = self.protocol.glance(state);
-            let leader = status.leader.filter(|_| !status.role.leads());
+            let leader = status.leader.filter(|_| !status.role.is_leading());
             let leader = leader.map_or(String::new(), |leader| format!(" of {leader}"));
             let report = self.protocol.report(state, usize::MAX);
-            let mut line = format!("n{node}@{} {}{leader}", status.epoch, status.role.word());
+            let mut line = format!("n{node}@{} {}{leader}", status.epoch, status.role.name());
             if P::LOG {
                 let log = format_log(&report.log);
                 let _ = write!(line, ", commit {}, log [{log}]", status.decided);
@@ -430,10 +431,10 @@ fn format_events<P: Scriptable>(node: u16, run: &[ProtocolEvent]) -> String {
     let epoch_word = P::EPOCH;
     match (&run[0], &run[run.len() - 1]) {
         (ProtocolEvent::Role { role, epoch: 0 }, _) if !P::LOG => {
-            format!("becomes {}", role.word())
+            format!("becomes {}", role.name())
         }
         (ProtocolEvent::Role { role, epoch }, _) => {
-            format!("becomes {} in {epoch_word} {epoch}", role.word())
+            format!("becomes {} in {epoch_word} {epoch}", role.name())
         }
         (ProtocolEvent::Voted { epoch, candidate }, _) => {
             format!("votes for {candidate} in {epoch_word} {epoch}")
@@ -452,7 +453,8 @@ fn format_events<P: Scriptable>(node: u16, run: &[ProtocolEvent]) -> String {
             let (who, what) = (Some(Address::Node(node)), EventKind::Noted(other.clone()));
             let because = Causes::new();
             let record = Record { at: Instant::ZERO, id: EventId(0), who, because, what };
-            let told = faultlab::tui::widgets::event_glyphs::describe(&record, &P::ENTRY.words);
+            let told =
+                faultlab::tui::widgets::event_glyphs::describe(&record, &P::ENTRY.terminology);
             told.trim_start_matches(&format!("n{node}")).trim_start_matches([' ', ':']).to_owned()
         }
     }

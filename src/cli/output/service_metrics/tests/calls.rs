@@ -17,7 +17,7 @@ pub fn check(verdicts: &mut Verdicts, trace: &Trace, reported: &Value) {
     for calls in list(&reported["calls"]) {
         check_dependency(verdicts, trace, &graph, calls);
     }
-    let mut needs = graph.parts.iter().flat_map(|part| part.spec.needs.iter());
+    let mut needs = graph.services.iter().flat_map(|part| part.spec.depends_on.iter());
     let has_deadline = needs.any(|(_, need)| need.deadline.is_some());
     let expired = reported["expired"].as_object().expect("a map");
     let total: u64 = expired.values().map(number).sum();
@@ -56,7 +56,7 @@ fn is_rounded(reported: f64, exact: f64) -> bool {
 fn check_dependency(verdicts: &mut Verdicts, trace: &Trace, graph: &ServiceGraph, calls: &Value) {
     let is_of = |who: Option<Address>, end: &str| {
         let service = who.and_then(|who| graph.index_of(who));
-        service.is_some_and(|index| calls[end] == graph.parts[index].name.as_str())
+        service.is_some_and(|index| calls[end] == graph.services[index].name.as_str())
     };
     let first_fault = trace.applied().next().map(|(record, ..)| record);
     let mut by_second = vec![0_u64; (trace.end.0 / SECOND + 1) as usize];
@@ -89,15 +89,15 @@ fn check_dependency(verdicts: &mut Verdicts, trace: &Trace, graph: &ServiceGraph
         && number(&calls["timeouts"]) <= sent;
     verdicts.judge("the rates and failures of calls", holds, || calls.to_string());
 
-    let source = graph.parts.iter().find(|part| calls["from"] == part.name.as_str());
+    let source = graph.services.iter().find(|part| calls["from"] == part.name.as_str());
     let callee = calls["to"].as_str().expect("a name");
-    let need = source.and_then(|source| source.spec.needs.get(callee));
+    let need = source.and_then(|source| source.spec.depends_on.get(callee));
     verdicts.judge("only dependencies are called", need.is_some(), || calls.to_string());
     if let Some(need) = need
         && source.is_some_and(ResolvedService::is_outside)
     {
-        let (always, chance) = need.times.split();
-        let each = u64::from(always + u32::from(chance > 0)) * u64::from(need.tries);
+        let (always, chance) = need.per_request.split();
+        let each = u64::from(always + u32::from(chance > 0)) * u64::from(need.attempts);
         let requests = trace.client_requests().filter(|request| is_of(Some(request.id.0), "from"));
         let holds = sent <= requests.count() as u64 * each;
         verdicts.judge("users make no more attempts than allowed", holds, || calls.to_string());
@@ -125,8 +125,9 @@ fn is_mean_of_attempts(trace: &Trace, graph: &ServiceGraph, now: u64, mean: f64)
         let last_call = retries.chunk_by(|earlier, later| earlier + 1 == *later).last();
         attempts.push(1 + last_call.map_or(0, <[u16]>::len));
     }
-    let sources = graph.parts.iter().filter(|part| part.is_outside());
-    let limits = sources.flat_map(|source| source.spec.needs.iter()).map(|(_, need)| need.tries);
+    let sources = graph.services.iter().filter(|part| part.is_outside());
+    let limits =
+        sources.flat_map(|source| source.spec.depends_on.iter()).map(|(_, need)| need.attempts);
     mean <= f64::from(limits.max().unwrap_or(1))
         && is_rounded(mean, attempts.iter().sum::<usize>() as f64 / attempts.len() as f64)
 }

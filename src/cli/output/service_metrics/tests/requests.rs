@@ -62,7 +62,7 @@ pub fn periods(trace: &Trace) -> Vec<Period> {
     let mut active = BTreeSet::new();
     for record in &trace.records {
         match record.what {
-            EventKind::Pulled { fault, .. } => {
+            EventKind::PrimitiveApplied { fault, .. } => {
                 active.insert(fault);
                 match periods.last_mut() {
                     Some(last) if last.end >= record.at.0 => last.end = u64::MAX,
@@ -109,7 +109,7 @@ pub fn streams(trace: &Trace, periods: &[Period]) -> Vec<Vec<Request>> {
             (_, Some(Outcome::IN_PART)) => Fate::Partial,
             _ => Fate::Complete,
         };
-        let source = graph.parts[graph.index_of(request.id.0).expect("a source")].name.clone();
+        let source = graph.services[graph.index_of(request.id.0).expect("a source")].name.clone();
         let kind = match Kind::of(request.op) {
             Kind(0) => "default".to_owned(),
             Kind(number) => graph.kinds[usize::from(number) - 1].clone(),

@@ -30,7 +30,7 @@ fn act(scenario: Scenario, seed: u64) -> Session {
     session.advance_to(Instant::ZERO, u64::MAX);
     while session.director().is_some_and(|it| !it.pending_lines.is_empty() || !it.is_quiet()) {
         assert!(
-            session.step() && session.position().moves < 100_000,
+            session.step() && session.position().steps < 100_000,
             "{}",
             session.scenario().to_ron()
         );
@@ -113,7 +113,7 @@ fn timers_count_only_while_waiting() {
     let has_leader = |script: &str| {
         let session = act(read(&file("Raft(), nodes: 3", script)), 1);
         assert!(session.clock() > Instant(300_000));
-        session.scene().nodes.iter().any(|it| it.glance.epoch > 0)
+        session.snapshot().nodes.iter().any(|it| it.status.epoch > 0)
     };
     assert!(!has_leader(&format!("{} wait 140ms", "c1 reads k1 at n1;".repeat(40))));
     assert!(has_leader("wait 140ms; wait 140ms; wait 140ms"));
@@ -243,7 +243,7 @@ fn random_scripts_end_and_are_safe_within_the_fault_model() {
             }
             faults += session.faults().len();
             // A rewind forks the kernel, which checks that no message or timer has leaked.
-            session.seek(Seek::Moves(session.position().moves / 4));
+            session.seek(Seek::Steps(session.position().steps / 4));
             drop(session.clone());
         }
         assert!(faults > 20, "{}", entry.name);
@@ -266,7 +266,7 @@ fn each_name_that_a_message_has_had_selects_it() {
                 moment(name).replacen(before, &format!("\"drop {written} * -> *\", {before}"), 1);
             let end = finish(Session::new(read(&text), 1));
             let kind = end.newest_records().find_map(|it| match it.what {
-                crate::sim::EventKind::Withheld {
+                crate::sim::EventKind::Dropped {
                     detail,
                     why: crate::sim::DropReason::Fault(_),
                     ..

@@ -165,7 +165,7 @@ fn is_given(answer: &Answer, session: &Session) -> bool {
             outcomes.filter(|it| *it == Outcome::Written).count() == count
         }
         Answer::Held(count) => session.waiting().len() == count,
-        Answer::Leads(node) => session.scene().nodes[node - 1].glance.role.leads(),
+        Answer::Leads(node) => session.snapshot().nodes[node - 1].status.role.is_leading(),
         Answer::Suspects => session
             .signals()
             .filter_map(|it| it.raised())

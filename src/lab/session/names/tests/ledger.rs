@@ -64,7 +64,7 @@ impl Ledger {
         let name = session.carried_name(id);
         self.carried.push((id, name.clone()));
         let label = session.message_name(id).expect("it was sent").full;
-        let value = match (message.asks(), message.answers()) {
+        let value = match (message.requested_op(), message.answers()) {
             (Some(Op::Write { value, .. }), _) | (_, Some(Outcome::Read(Some(value)))) => {
                 if label.contains('=') || label.starts_with("value") {
                     self.pair(
@@ -113,7 +113,7 @@ impl Ledger {
             pairs.extend([cell(1).zip(accepted), fact("accepted").zip(accepted)]);
             pairs.extend([cell(2).zip(learned), fact("learned").zip(learned)]);
         } else if let Some(state) = NodeStates::<HotStuff>::of(world).map(|it| it.state(node)) {
-            let locked = state.promise.locked.as_ref().map(|it| it.block.id());
+            let locked = state.voting_state.locked.as_ref().map(|it| it.block.id());
             let decided = state.chain.last().map(|it| it.block.id());
             blocks =
                 vec![cell(3).zip(locked), fact("locked").zip(locked), fact("decided").zip(decided)];
@@ -160,9 +160,9 @@ impl Ledger {
             }
         }
         self.next = session.next_record().0;
-        let scene = session.scene();
+        let scene = session.snapshot();
         let Some(diagram) = session.diagram(&scene, None) else { return };
-        let running = scene.nodes.iter().filter(|it| it.life != ProcessState::Down);
+        let running = scene.nodes.iter().filter(|it| it.process_state != ProcessState::Down);
         for node in running.filter_map(|it| it.address.node()).take(9) {
             self.read_node(session, &diagram, node);
         }

@@ -58,14 +58,15 @@ fn inject(session: &mut Session, fault: FaultSpec) {
 }
 
 fn leader(session: &Session) -> u16 {
-    let leader = session.scene().nodes.into_iter().find(|it| it.glance.role.is_alone());
+    let leader =
+        session.snapshot().nodes.into_iter().find(|it| it.status.role.is_leader_or_primary());
     leader.and_then(|it| it.address.node()).unwrap_or(1)
 }
 
 /// Runs until the first write, or for three seconds if there is none.
 fn warm_up(session: &mut Session) {
     let is_write = |record: &Record| match &record.what {
-        EventKind::Sent { detail, .. } => matches!(detail.asks(), Some(Op::Write { .. })),
+        EventKind::Sent { detail, .. } => matches!(detail.requested_op(), Some(Op::Write { .. })),
         _ => false,
     };
     while !session.newest_records().take(4).any(is_write)
@@ -79,7 +80,7 @@ fn text(cell: &Cell) -> &str {
 
 /// Checks the promises of `Diagram::facts` and the width of the table.
 fn check_cards(session: &Session, has_fault: bool) {
-    let (scene, title) = (session.scene(), &session.scenario().title);
+    let (scene, title) = (session.snapshot(), &session.scenario().title);
     let Some(diagram) = session.diagram(&scene, None) else { return };
     let mut fields = BTreeMap::new();
     for node in &scene.nodes {
@@ -95,7 +96,7 @@ fn check_cards(session: &Session, has_fault: bool) {
             );
         }
         let labels: Vec<String> = facts.into_iter().map(|it| it.label).collect();
-        let known = fields.entry(node.glance.role as u8).or_insert_with(|| labels.clone());
+        let known = fields.entry(node.status.role as u8).or_insert_with(|| labels.clone());
         assert_eq!(known.len(), labels.len(), "{title}");
         assert!(has_fault || *known == labels, "{title}: {known:?}, {labels:?}");
     }
@@ -121,7 +122,7 @@ fn watch(protocol: &str, seed: u64, name: Option<&str>, frames: u64) -> usize {
         inject(&mut session, fault);
     }
     let shown = |session: &Session| {
-        let Diagram { body, caption, cards, .. } = session.diagram(&session.scene(), None)?;
+        let Diagram { body, caption, cards, .. } = session.diagram(&session.snapshot(), None)?;
         let rows = if let Body::Table(table) = body { table.rows } else { Vec::new() };
         Some((rows, caption, cards))
     };
@@ -179,12 +180,13 @@ fn sends(session: &Session, first: EventId) -> impl Iterator<Item = &Record> {
 /// Returns how the first message that a fault alters is shown, and how it is shown without the fault.
 fn first_lie(base: &Session, fault: FaultSpec) -> Option<[(String, Option<String>); 2]> {
     let (mut lying, mut honest, first) = (base.clone(), base.clone(), base.next_record());
-    let is_slow = base.quorum(&base.scene()).is_none();
+    let is_slow = base.quorum(&base.snapshot()).is_none();
     let end = base.clock() + Span::millis(if is_slow { 400 } else { 40 });
     inject(&mut lying, fault);
     lying.advance_to(end, u64::MAX);
-    let is_fault =
-        |id| matches!(lying.record(id).map(|it| &it.what), Some(EventKind::Pulled { .. }));
+    let is_fault = |id| {
+        matches!(lying.record(id).map(|it| &it.what), Some(EventKind::PrimitiveApplied { .. }))
+    };
     let (place, lie) = sends(&lying, first)
         .enumerate()
         .find(|(_, it)| it.because.iter().any(|cause| is_fault(cause.id())))?;

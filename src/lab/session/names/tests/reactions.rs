@@ -19,12 +19,12 @@ fn problem(session: &Session, arrival: &Record, effects: &[&Record]) -> Option<&
                 E::Appended { .. }
                     | E::Decided { .. }
                     | E::Prepared { .. }
-                    | E::Holds(_)
+                    | E::ValueStored(_)
                     | E::Stored { .. }
             )
         )
     };
-    let leads = |it: &EventKind| matches!(it, EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone());
+    let leads = |it: &EventKind| matches!(it, EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_leader_or_primary());
     match session.reaction(arrival.id) {
         Some(Reaction::Ignores(_) | Reaction::Stores { is_newer: false })
             if has(is_progress) || has(leads) =>
@@ -61,10 +61,10 @@ fn check(session: &Session, found: &mut BTreeSet<String>) {
     for arrival in settled {
         let EventKind::Delivered { detail, .. } = &arrival.what else { continue };
         let name = message_label::name(detail);
-        let is_own = protocol.messages.contains(&detail.kind) || detail.asks().is_some();
+        let is_own = protocol.messages.contains(&detail.kind) || detail.requested_op().is_some();
         let own = effects.get(&arrival.id).map_or(&[][..], Vec::as_slice);
         // A response that waited for the disk is lost in a crash.
-        let is_cut_short = detail.asks().is_some()
+        let is_cut_short = detail.requested_op().is_some()
             && own.iter().any(|it| matches!(it.what, EventKind::Saved { .. }));
         let problem = problem(session, arrival, own).filter(|_| is_own && !is_cut_short);
         found.extend(problem.map(|it| {

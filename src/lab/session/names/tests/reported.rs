@@ -14,7 +14,7 @@ fn play(text: &str) -> (Session, Vec<Diagram>) {
     let end = Instant(session.scenario().until.0);
     while !session.is_directed() && session.step() {}
     while session.is_directed() && !session.advance_to(end, 1) {
-        diagrams.extend(session.diagram(&session.scene(), None));
+        diagrams.extend(session.diagram(&session.snapshot(), None));
     }
     (session, diagrams)
 }
@@ -93,7 +93,7 @@ fn the_quorum_caption_accounts_for_the_value_that_every_replica_holds() {
     let (mut session, mut overwritten) = (steady("quorum-store", 1), 0);
     for _ in 0..40 {
         session.advance_to(session.clock() + Span::millis(23), u64::MAX);
-        let diagram = session.diagram(&session.scene(), None).expect("a diagram");
+        let diagram = session.diagram(&session.snapshot(), None).expect("a diagram");
         let held = BTreeSet::from_iter(column(&diagram, 0));
         let Some(name) = held.first().filter(|_| held.len() == 1) else { continue };
         let Some(name) = name.strip_suffix(" (newer)") else { continue };
@@ -111,7 +111,7 @@ fn an_equivocating_primarys_requests_have_different_names() {
     inject(&mut session, fault);
     for _ in 0..100 {
         session.advance_to(session.clock() + Span::millis(7), u64::MAX);
-        let diagram = session.diagram(&session.scene(), None).expect("a diagram");
+        let diagram = session.diagram(&session.snapshot(), None).expect("a diagram");
         if diagram.caption.contains("conflicting") {
             return assert!(ever_in(&[diagram], 1).len() > 1);
         }

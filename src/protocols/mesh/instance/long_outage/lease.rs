@@ -58,7 +58,7 @@ impl Step<'_> {
     /// Handles the result of a renewal: extends the lease, or schedules a retry.
     pub(in crate::protocols::mesh::instance) fn on_renewal(&mut self, status: Answer) {
         let Some(lease) = &self.service.spec.lease else { return };
-        let Some(dependency) = self.service.spec.needs.get(&lease.from) else { return };
+        let Some(dependency) = self.service.spec.depends_on.get(&lease.from) else { return };
         if self.state.recovery.is_paused() {
             return;
         }
@@ -74,7 +74,7 @@ impl Step<'_> {
         // dependency sets a maximum, the backoff is capped at the lease's duration.
         let doublings = self.state.recovery.failed_renewals.min(DOUBLINGS_MAX);
         self.state.recovery.failed_renewals += 1;
-        let retry_delay = dependency.wait;
+        let retry_delay = dependency.retry_delay;
         if dependency.backoff {
             let max_delay = dependency.max_retry_delay.unwrap_or(lease.duration);
             let backoff = Span(retry_delay.0 << doublings).min(max_delay);

@@ -30,7 +30,7 @@ pub(super) type ReceivedActions = BTreeSet<(Address, u8)>;
 /// Returns whether `later` changes the same setting of the same service as `earlier`.
 fn overrides(later: &ActionSpec, earlier: &ActionSpec) -> bool {
     let is_same_setting = matches!(
-        (later.does, earlier.does),
+        (later.effect, earlier.effect),
         (Action::Pause | Action::Resume, Action::Pause | Action::Resume)
             | (Action::Workers(_), Action::Workers(_))
     );
@@ -75,7 +75,7 @@ impl<'a> Step<'a> {
         }
         // A queue delivers as many messages at once as its consumer has workers, so it needs to
         // know that number too.
-        if matches!(action.does, Action::Workers(_)) {
+        if matches!(action.effect, Action::Workers(_)) {
             self.send_to_queues_of(&action.on, message);
         }
 
@@ -85,8 +85,10 @@ impl<'a> Step<'a> {
 
     /// Sends a message to every instance of the queues that deliver to the service `consumer`.
     fn send_to_queues_of(&mut self, consumer: &str, message: Message) {
-        for service in &self.graph.parts {
-            if service.spec.message_queue.is_some() && service.spec.needs.get(consumer).is_some() {
+        for service in &self.graph.services {
+            if service.spec.message_queue.is_some()
+                && service.spec.depends_on.get(consumer).is_some()
+            {
                 for instance in service.instances() {
                     self.out.send(instance, message);
                 }
@@ -113,7 +115,7 @@ impl<'a> Step<'a> {
     }
 
     fn perform_action(&mut self, action: &ActionSpec) {
-        match action.does {
+        match action.effect {
             Action::Pause => {
                 self.set_impaired(PAUSED, true);
                 self.suspend_lease();
@@ -138,8 +140,8 @@ impl<'a> Step<'a> {
         if target == self.service.name {
             self.state.recovery.workers = Some(workers);
             self.start_queued();
-        } else if let Some(consumer) = self.service.spec.needs.index_of(target) {
-            self.state.dependency_state_mut(consumer).workers = Some(workers);
+        } else if let Some(consumer) = self.service.spec.depends_on.index_of(target) {
+            self.state.dependencies[consumer].workers = Some(workers);
             self.deliver_messages();
         }
     }

@@ -35,7 +35,7 @@ fn a_gray_fault_follows_the_clients_to_another_node() {
 fn a_selected_follower_keeps_the_fault_and_the_hint_makes_it_the_leader() {
     let mut lecturer = Lecturer::in_lab("steady");
     let follower = if lecturer.lab().leader() == Some(Address::Node(3)) { 4 } else { 3 };
-    lecturer.lab().aim = Selection::Member(Address::Node(follower));
+    lecturer.lab().selection = Selection::Member(Address::Node(follower));
     lecturer.press("5⏎");
     lecturer.skip(600);
     lecturer.wait();
@@ -65,7 +65,7 @@ fn no_hint_heals_a_latent_fault_and_its_keys_activate_it() {
         for variant in ('1'..='9').flat_map(action::variants) {
             let mut lecturer = Lecturer::in_lab(name);
             let last = lecturer.session().scenario().nodes;
-            lecturer.lab().aim = Selection::Member(Address::Node(last));
+            lecturer.lab().selection = Selection::Member(Address::Node(last));
             lecturer.lab().inject(variant);
             lecturer.skip(3_500);
             if !is_latent(&mut lecturer) {
@@ -82,7 +82,8 @@ fn no_hint_heals_a_latent_fault_and_its_keys_activate_it() {
             };
             advised += 1;
             if keys == "1" {
-                lecturer.lab().aim = Selection::Member(lecturer.lab().leader().expect("a leader"));
+                lecturer.lab().selection =
+                    Selection::Member(lecturer.lab().leader().expect("a leader"));
             }
             let (tries, millis) = if keys.starts_with('m') { (4, 503) } else { (1, 5_000) };
             for _ in 0..tries {

@@ -12,7 +12,7 @@ use crate::tui::screen_context::builtin_content;
 
 fn other(lecturer: &Lecturer) -> &Session {
     let lab = lecturer.0.lab.as_ref().expect("an open run");
-    &lab.other.as_ref().expect("a comparison").twin.session
+    &lab.comparison.as_ref().expect("a comparison").run.session
 }
 
 fn value(session: &Session, name: &str) -> String {
@@ -59,7 +59,7 @@ fn every_number_of_the_menu_turns_one_way_at_least() {
                 lecturer.press("=");
                 input_row(&mut lecturer, place);
                 lecturer.press(key);
-                if lecturer.0.over.take().is_none() {
+                if lecturer.0.overlay.take().is_none() {
                     values.push(value(other(&lecturer), path));
                     lecturer.lab().close_comparison();
                 }
@@ -102,7 +102,7 @@ fn the_search_recalls_earlier_settings() {
     ];
     for (keys, expected) in steps {
         lecturer.press(keys);
-        let Some(Overlay::Palette(palette)) = &lecturer.0.over else { panic!("no search") };
+        let Some(Overlay::Palette(palette)) = &lecturer.0.overlay else { panic!("no search") };
         assert_eq!(palette.input.value(), expected, "{keys}");
     }
     lecturer.press("⏎");

@@ -98,7 +98,7 @@ fn the_lab_opens_on_the_failing_part_and_can_repair_it() {
         let mut lecturer = at(name, time);
         lecturer.wait();
         lecturer.press("F");
-        let target = lecturer.lab().aimed().expect("a target");
+        let target = lecturer.lab().target_node().expect("a target");
         let names = Names::of(lecturer.session().scenario());
         assert!(names.name(target).is_some_and(|own| own.starts_with(service)), "{name}");
         let before = lecturer.session().scenario().clone();

@@ -12,15 +12,15 @@ use crate::tui::screen_context::front::Front;
 
 fn on_slide(talk: &str, slide: &str) -> Lecturer {
     let mut lecturer = Lecturer::at(builtin_content::open_talk(talk).expect("it is built in"));
-    let beats = &lecturer.0.show.as_ref().expect("a talk").talk.beats;
+    let beats = &lecturer.0.presenter.as_ref().expect("a talk").talk.steps;
     let index = beats.iter().position(|beat| beat.name == slide).expect("such a slide");
-    navigate_talk::stand(&mut lecturer.0, TalkPosition::stands(index));
+    navigate_talk::stand(&mut lecturer.0, TalkPosition::step_end(index));
     lecturer
 }
 
 fn nodes(session: &Session) -> Vec<(ProcessState, Role, u64)> {
-    let nodes = session.scene().nodes;
-    nodes.iter().map(|node| (node.life, node.glance.role, node.glance.epoch)).collect()
+    let nodes = session.snapshot().nodes;
+    nodes.iter().map(|node| (node.process_state, node.status.role, node.status.epoch)).collect()
 }
 
 #[test]
@@ -28,13 +28,13 @@ fn nodes(session: &Session) -> Vec<(ProcessState, Role, u64)> {
 fn every_slide_opens_in_a_running_lab_and_one_key_returns() {
     for name in share(TALKS.iter().map(|(name, _)| *name)) {
         let mut lecturer = Lecturer::at(builtin_content::open_talk(name).expect("it is built in"));
-        let stops: Vec<_> = lecturer.0.show.as_ref().expect("a talk").talk.stops().collect();
-        for stop in stops.into_iter().filter(|stop| stop.phase != Phase::Opens) {
+        let stops: Vec<_> = lecturer.0.presenter.as_ref().expect("a talk").talk.stops().collect();
+        for stop in stops.into_iter().filter(|stop| stop.phase != Phase::Title) {
             navigate_talk::stand(&mut lecturer.0, stop);
             let slide = lecturer.screen();
             let first = lecturer.session().clone();
             lecturer.press("F");
-            let show = lecturer.0.show.as_ref().expect("a talk");
+            let show = lecturer.0.presenter.as_ref().expect("a talk");
             let shown =
                 show.runs_if_several().get(show.opened_run).map_or(&first, |(_, session)| session);
             // A message that the slide holds back arrives when the clock starts.
@@ -96,7 +96,7 @@ fn the_fix_plays_to_its_verdict_without_a_question() {
         lecturer.sees("Compare with the nodes in three zones");
         lecturer.press(keys);
         lecturer.wait();
-        assert!(lecturer.0.over.is_none(), "{keys}: {}", lecturer.screen());
+        assert!(lecturer.0.overlay.is_none(), "{keys}: {}", lecturer.screen());
         lecturer.sees("spread over three zones");
         assert!(lecturer.watch().contains("wins term 2"), "{keys}");
         lecturer.sees("Tolerated");
@@ -114,7 +114,7 @@ fn outside_a_talk_the_run_before_the_fix_is_kept() {
     let digest = lecturer.session().digest();
     lecturer.press("wf");
     lecturer.wait();
-    assert!(lecturer.0.over.is_none() && lecturer.session().commands().is_empty());
+    assert!(lecturer.0.overlay.is_none() && lecturer.session().commands().is_empty());
     lecturer.press("⎋");
     assert_eq!(lecturer.session().digest(), digest);
 }
@@ -155,7 +155,7 @@ fn anomaly_detection_is_offered_for_a_rare_gray_failure_and_notices_it() {
     let anomaly = rows.iter().find(|(_, row)| row.to_string() == "with anomaly detection");
     lecturer.lab().open_comparison(&anomaly.expect("it is offered").1);
     lecturer.wait();
-    let other = &lecturer.lab().other.as_ref().expect("a comparison").twin.session;
+    let other = &lecturer.lab().comparison.as_ref().expect("a comparison").run.session;
     assert!(Assessment::of(other).faults[0].noticed_by_monitor().is_some());
 }
 

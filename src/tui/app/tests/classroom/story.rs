@@ -164,7 +164,9 @@ fn a_shared_run_opens_on_the_same_screen() {
         let before = lecturer.screen();
         lecturer.press("s");
         lecturer.wait();
-        let Some(Overlay::Share(shared)) = lecturer.0.overlay() else { panic!("{keys}: no token") };
+        let Some(Overlay::Share(shared)) = lecturer.0.overlay.as_ref() else {
+            panic!("{keys}: no token")
+        };
 
         let replay = Replay::from_token(&shared.token).expect("a token");
         let session = Box::new(replay.open().expect("it replays"));

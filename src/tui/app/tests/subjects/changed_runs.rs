@@ -23,8 +23,8 @@ fn in_two_zones(nodes: u16, kind: &str) -> String {
 }
 
 fn down(session: &Session) -> Vec<usize> {
-    let nodes = session.scene().nodes.into_iter();
-    let down = nodes.filter(|node| node.life == ProcessState::Down);
+    let nodes = session.snapshot().nodes.into_iter();
+    let down = nodes.filter(|node| node.process_state == ProcessState::Down);
     down.map(|node| node.address.index() + 1).collect()
 }
 
@@ -36,7 +36,7 @@ impl Run<'_> {
     /// Returns the other run, at the time of this one.
     fn other(&mut self) -> Session {
         let clock = self.lab().session().clock();
-        let mut other = self.lab().other.as_ref().expect("a comparison").twin.session.clone();
+        let mut other = self.lab().comparison.as_ref().expect("a comparison").run.session.clone();
         other.seek(Seek::Time(clock));
         other.advance_to(clock, u64::MAX);
         other
@@ -48,7 +48,7 @@ impl Run<'_> {
     }
 
     fn select(&mut self, node: u16) {
-        self.lab().aim = Selection::Member(Address::Node(node));
+        self.lab().selection = Selection::Member(Address::Node(node));
     }
 
     fn go_back_to(&mut self, millis: u64) {
@@ -73,7 +73,7 @@ fn the_scenario_of_a_rewound_run_repeats_the_whole_branch() {
         let mut twin = ComparisonRun::new(again, Vec::new(), Instant::ZERO).beside(&whole);
         while !twin.follow(&whole, u64::MAX) {}
         assert_eq!(twin.session.faults().len(), whole.faults().len(), "{name}");
-        assert_eq!(twin.shared.parting, None, "{name}");
+        assert_eq!(twin.shared.divergence, None, "{name}");
     }
 }
 
@@ -107,7 +107,7 @@ fn a_new_branch_takes_its_later_faults_from_the_other_run_too() {
     run.lab().apply(RunCommand::Inject { fault, heal_after: None });
     run.advance(700);
     assert_eq!(down(&run.other()), [3]);
-    run.lab().go_over(0);
+    run.lab().switch_branch(0);
     assert_eq!(down(&run.other()), [2]);
 }
 
@@ -199,7 +199,7 @@ fn another_protocol_keeps_the_capacity_limit_of_an_overload() {
     run.press("99");
     run.advance(10);
     run.open_other(Change::Algorithm("multi-paxos"));
-    assert!(run.other().scene().switches.iter().any(|(switch, _)| *switch == "load_shedding"));
+    assert!(run.other().snapshot().switches.iter().any(|(switch, _)| *switch == "load_shedding"));
 }
 
 #[test]

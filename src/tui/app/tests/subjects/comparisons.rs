@@ -46,7 +46,7 @@ fn since_fault(session: &Session) -> impl Iterator<Item = &Record> {
 impl Run<'_> {
     fn sessions(&mut self) -> [&Session; 2] {
         let lab = &*self.lab();
-        [lab.session(), &lab.other.as_ref().expect("a comparison").twin.session]
+        [lab.session(), &lab.comparison.as_ref().expect("a comparison").run.session]
     }
 
     fn results(&self) -> [String; 2] {
@@ -113,13 +113,16 @@ fn has_event(keys: &str, session: &Session) -> (bool, &'static str) {
             records.any(|record| {
                 matches!(
                     record.what,
-                    EventKind::Client(ClientReport::Judged { healthy: false, .. })
+                    EventKind::Client(ClientReport::HealthChanged { healthy: false, .. })
                 )
             }),
             "an alarm",
         ),
         "77" => (
-            records.filter(|record| record.what == EventKind::Life(ProcessState::Down)).count() > 2,
+            records
+                .filter(|record| record.what == EventKind::StateChanged(ProcessState::Down))
+                .count()
+                > 2,
             "no quorum",
         ),
         "88" => (records.any(|record| decision(record) == Some(D::LosesQuorum)), "steps down"),
@@ -145,7 +148,7 @@ fn each_defence_is_judged_by_what_both_runs_have_done() {
         if seed % 3 == 0 {
             run.press("22");
             run.advance(6_000);
-            run.lab().mark = None;
+            run.lab().last_target = None;
         }
         run.press(keys);
         run.see_walkthrough();
@@ -165,7 +168,7 @@ fn each_defence_is_judged_by_what_both_runs_have_done() {
         }
         differences += 1;
         let has_timeouts = since_fault(sessions[1])
-            .any(|record| matches!(record.what, EventKind::Client(ClientReport::GaveUp { .. })));
+            .any(|record| matches!(record.what, EventKind::Client(ClientReport::Abandoned { .. })));
         assert!(
             matches!(keys, "33" | "77") || has_timeouts == results[1].contains("fail"),
             "{results:?}"
@@ -191,7 +194,8 @@ fn the_hints_lead_through_all_nine_classes_and_their_defences() {
                 "t" => break,
                 "=" => {
                     run.compare();
-                    compared.insert(run.lab().other.as_ref().expect("it is open").name.clone());
+                    compared
+                        .insert(run.lab().comparison.as_ref().expect("it is open").name.clone());
                     run.key(Code::Esc);
                 }
                 _ => {
@@ -211,7 +215,7 @@ fn a_defence_is_offered_only_where_it_can_make_a_difference() {
     for (node, is_on, is_offered) in [(1, false, true), (2, false, false), (1, true, false)] {
         let mut run = Run::open("steady", 1, &mut tally);
         run.lab().apply(RunCommand::Set { switch: "check_quorum".to_owned(), on: is_on });
-        run.lab().aim = Selection::Member(Address::Node(node));
+        run.lab().selection = Selection::Member(Address::Node(node));
         run.press("88");
         run.advance(100);
         assert_eq!(

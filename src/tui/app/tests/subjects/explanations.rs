@@ -41,7 +41,7 @@ fn the_steps_offer_the_fix_and_lead_back_to_their_moments() {
     run.press("8d");
     let seen = run.see_walkthrough();
     run.ask_why();
-    while !run.lab().helps.as_ref().expect("a search").is_known() {
+    while !run.lab().remedy_search.as_ref().expect("a search").has_tested_all_fixes() {
         tick(&mut run.state, 0, &mut || true);
     }
     let page = one_line(&run.text(SMALL));
@@ -67,7 +67,7 @@ fn a_mechanism_that_the_steps_show_is_named() {
     let mut tally = Tally::default();
     for (name, node, keys, words) in cases {
         let mut run = Run::open(name, 1, &mut tally);
-        run.lab().aim = Selection::Member(Address::Node(node));
+        run.lab().selection = Selection::Member(Address::Node(node));
         run.press(keys);
         run.see_walkthrough();
         let page = run.ask_why();
@@ -173,10 +173,10 @@ fn no_fix_is_ruled_out_before_the_hint_offers_a_defence() {
     run.press("66");
     run.see_walkthrough();
     run.ask_why();
-    while !run.lab().helps.as_ref().expect("a search").is_known() {
+    while !run.lab().remedy_search.as_ref().expect("a search").has_tested_all_fixes() {
         tick(&mut run.state, 0, &mut || true);
     }
-    assert!(run.lab().helps.as_ref().is_some_and(|search| search.said.is_empty()));
+    assert!(run.lab().remedy_search.as_ref().is_some_and(|search| search.summary.is_empty()));
     assert!(!run.text(SMALL).contains("No fix"), "{}", run.text(SMALL));
 }
 

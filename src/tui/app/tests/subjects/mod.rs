@@ -77,7 +77,7 @@ impl Run<'_> {
             tick(&mut self.state, 0, &mut || true);
             let lab = self.lab();
             if !(lab.why.is_waiting
-                || lab.inquiry.is_some()
+                || lab.analysis.is_some()
                 || lab.jump.is_some()
                 || lab.waits_for_other())
             {
@@ -117,13 +117,13 @@ impl Run<'_> {
                 let shown = Headline::shown(summary);
                 seen.instances
                     .extend(summary.diagram.iter().flat_map(|diagram| instances(&diagram.title)));
-                if shown.says[0].starts_with(&format!("{}. ", seen.steps.len() + 1)) {
-                    seen.steps.push(shown.says[0].clone());
+                if shown.explanation[0].starts_with(&format!("{}. ", seen.steps.len() + 1)) {
+                    seen.steps.push(shown.explanation[0].clone());
                 }
                 if summary.narration.is_some_and(Narration::has_verdict)
                     && shown == Headline::read(summary)
                 {
-                    seen.conclusion = shown.says.join(" ");
+                    seen.conclusion = shown.explanation.join(" ");
                 }
             });
             if !seen.conclusion.is_empty() {
@@ -149,7 +149,7 @@ impl Run<'_> {
             let text = self.text(LARGE);
             let rows = text.lines().skip(2).skip_while(|row| !row.trim().is_empty());
             let picture = rows.collect::<Vec<_>>().join("\n");
-            let is_grid = self.lab().scene.nodes.len() > 9 && !picture.contains("──►");
+            let is_grid = self.lab().snapshot.nodes.len() > 9 && !picture.contains("──►");
             let is_drawn =
                 names(step).is_empty() || is_grid || !names(step).is_disjoint(&names(&picture));
             if !one_line(&page).contains(step)
@@ -219,11 +219,11 @@ fn without_steps_all_three_name_the_headlines_key_or_node() {
         for _ in 0..seed * 7 {
             run.play_frame();
         }
-        let headline = run.summary(|summary| Headline::shown(summary).says[0].clone());
+        let headline = run.summary(|summary| Headline::shown(summary).explanation[0].clone());
         let named = names(&headline);
         assert!(!named.is_empty(), "{headline}");
         let page = run.ask_why();
-        let explained = run.lab().chains[0].finding.text.clone();
+        let explained = run.lab().explanations[0].finding.text.clone();
         assert!(named.is_subset(&names(&explained)), "{headline}\n{explained}\n{page}");
         run.key(Code::Esc);
         run.compare();

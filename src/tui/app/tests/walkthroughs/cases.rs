@@ -38,7 +38,7 @@ impl Telling {
 
 fn has_lost_a_response(session: &Session) -> bool {
     session.newest_records().any(|record| {
-        matches!(record.what, EventKind::Withheld { detail, .. } if detail.answers() == Some(Outcome::Written))
+        matches!(record.what, EventKind::Dropped { detail, .. } if detail.answers() == Some(Outcome::Written))
     })
 }
 
@@ -140,10 +140,10 @@ fn every_protocol_with_a_failover_or_a_quorum_tells_of_it() {
             (voting.voters, voting.needed)
         });
         while voters.len() > needed {
-            run.lab().aim = Selection::Member(voters.remove(0));
+            run.lab().selection = Selection::Member(voters.remove(0));
             run.telling_of("1");
         }
-        run.lab().aim = Selection::Member(voters[(seed % needed as u64) as usize]);
+        run.lab().selection = Selection::Member(voters[(seed % needed as u64) as usize]);
         let telling = run.telling_of(if seed > 2 { "1" } else { "88" });
         telling.assert_tells(|fact| {
             matches!(fact, Fact::LacksQuorum { .. } | Fact::NoSideHasQuorum { .. })
@@ -239,7 +239,7 @@ fn an_error_that_is_over_is_asked_about_in_the_past_tense() {
     run.press("2k");
     run.advance(8_000);
     run.press("w");
-    while run.lab().inquiry.is_some() {
+    while run.lab().analysis.is_some() {
         run.lab().tick(0, &mut || false);
     }
     let text = run.screen((120, 36));

@@ -37,7 +37,8 @@ fn a_fault_that_adds_nothing_to_an_outage_is_not_told_as_its_cause() {
     let mut tally = Tally::default();
     let mut run = Run::open("multi-paxos-steady", 3, &mut tally);
     run.telling_of("7v");
-    let running = run.lab().scene.nodes.iter().position(|node| node.life == ProcessState::Up);
+    let running =
+        run.lab().snapshot.nodes.iter().position(|node| node.process_state == ProcessState::Up);
     run.aim_at(running.expect("a node between two crashes") as u16 + 1);
     let telling = run.telling_of("1");
     assert!(!telling.facts.iter().any(|fact| matches!(fact, Fact::GivesUp { .. })), "{telling:#?}");

@@ -77,9 +77,9 @@ impl Run<'_> {
 
     fn read_frame(&self, telling: &mut Telling) {
         self.summary(|summary| {
-            let session = summary.moment.session;
+            let session = summary.view.session;
             let shown = Headline::shown(summary);
-            if shown.says[0].contains("failed")
+            if shown.explanation[0].contains("failed")
                 && topic::sentence(summary).is_some_and(|told| told.contains("succeeded"))
             {
                 telling.flaws.push("a success beneath a failure".to_owned());
@@ -108,8 +108,8 @@ impl Run<'_> {
                 if !verdicts::is_true(session, &self.witness, &shown) {
                     telling.flaws.push(format!("false: {shown:?}"));
                 }
-                telling.word = shown.word;
-                [telling.verdict, telling.remark] = shown.says;
+                telling.word = shown.status;
+                [telling.verdict, telling.remark] = shown.explanation;
             }
         });
     }

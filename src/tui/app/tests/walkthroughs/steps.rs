@@ -23,7 +23,7 @@ struct Step<'a> {
 
 pub fn is_true(session: &Session, walkthrough: &Walkthrough, event: &KeyEvent) -> bool {
     let Some(record) = session.record(event.record()) else { return false };
-    let step = Step { session, scene: session.scene(), record, who: event.node };
+    let step = Step { session, scene: session.snapshot(), record, who: event.node };
     let checked = step
         .of_requests(&event.fact)
         .or_else(|| step.of_leaders(&event.fact))
@@ -44,7 +44,7 @@ impl Step<'_> {
     }
 
     fn is_up(&self, node: Address) -> bool {
-        self.card(node).life == ProcessState::Up
+        self.card(node).process_state == ProcessState::Up
     }
 
     fn decision(&self) -> Option<D> {
@@ -85,7 +85,7 @@ impl Step<'_> {
         let mut seen = BTreeSet::new();
         let mut count = 0;
         for record in std::iter::once(self.record).chain(self.past()) {
-            if let E::Noted(note @ (P::Suspects(node) | P::Buries(node) | P::Trusts(node))) =
+            if let E::Noted(note @ (P::Suspects(node) | P::DeclaredDead(node) | P::Trusts(node))) =
                 &record.what
                 && *node == member
                 && record.who.is_some_and(|peer| self.is_up(peer) && seen.insert(peer))
@@ -100,7 +100,7 @@ impl Step<'_> {
         let what = &self.record.what;
         Some(match fact {
             Fact::GivesUp { after } => {
-                matches!(what, E::Client(ClientReport::GaveUp { call, .. }) if self.has_waited(call.serial, *after))
+                matches!(what, E::Client(ClientReport::Abandoned { call, .. }) if self.has_waited(call.serial, *after))
             }
             Fact::Served { is_write, after, without, .. } => {
                 let E::Client(ClientReport::Returned { call, outcome, .. }) = what else {
@@ -129,27 +129,27 @@ impl Step<'_> {
             }
             Fact::LosesResponse { client } => {
                 self.record.who == Some(*client)
-                    && matches!(what, E::Withheld { from, detail, .. } if *from == self.who && detail.answers() == Some(Outcome::Written))
+                    && matches!(what, E::Dropped { from, detail, .. } if *from == self.who && detail.answers() == Some(Outcome::Written))
             }
             Fact::RecognisesDuplicate => self.decision() == Some(D::IgnoresDuplicate),
             Fact::DropsRequest { client } => {
                 self.record.who == Some(self.who)
-                    && matches!(what, E::Withheld { from, why: DropReason::Fault(_), .. } if from == client)
+                    && matches!(what, E::Dropped { from, why: DropReason::Fault(_), .. } if from == client)
             }
             Fact::Responds { client } => {
                 matches!(what, E::Sent { to, detail } if to == client && detail.answers() == Some(Outcome::Written))
             }
             Fact::CannotCommit { client } => {
                 let has_write = self.past().take(200).any(|record| {
-                    matches!(record.what, E::Delivered { from, detail } if from == *client && matches!(detail.asks(), Some(Op::Write { .. })))
+                    matches!(record.what, E::Delivered { from, detail } if from == *client && matches!(detail.requested_op(), Some(Op::Write { .. })))
                 });
-                has_write && matches!(what, E::Withheld { from, .. } if *from == self.who)
+                has_write && matches!(what, E::Dropped { from, .. } if *from == self.who)
             }
             Fact::VotesWithoutLog { candidate } => {
                 matches!(what, E::Noted(P::Voted { candidate: own, .. }) if own == candidate)
-                    && self.card(*candidate).glance.length < self.committed(None)
+                    && self.card(*candidate).status.length < self.committed(None)
             }
-            Fact::FillsQueue => matches!(what, E::Withheld { .. }) && self.card(self.who).inbox > 8,
+            Fact::FillsQueue => matches!(what, E::Dropped { .. }) && self.card(self.who).inbox > 8,
             Fact::AffectsMessage { sent, from, to, harm } => {
                 self.is_hit(*sent, [*from, *to], *harm)
             }
@@ -162,12 +162,12 @@ impl Step<'_> {
         let E::Sent { to: receiver, detail } = sending.what else { return false };
         let what = &self.record.what;
         let is_harmed = match harm {
-            Harm::Dropped => matches!(what, E::Withheld { why: DropReason::Fault(_), .. }),
+            Harm::Dropped => matches!(what, E::Dropped { why: DropReason::Fault(_), .. }),
             Harm::Partitioned => {
                 self.scene.links.iter().any(|link| link.cut && (link.from, link.to) == (from, to))
             }
-            Harm::ReceiverDown => self.card(to).life == ProcessState::Down,
-            Harm::ReceiverPaused => self.card(to).life == ProcessState::Paused,
+            Harm::ReceiverDown => self.card(to).process_state == ProcessState::Down,
+            Harm::ReceiverPaused => self.card(to).process_state == ProcessState::Paused,
             Harm::Late(took) => {
                 matches!(what, E::Delivered { .. })
                     && sending.at + took == self.record.at
@@ -176,7 +176,7 @@ impl Step<'_> {
             Harm::Altered => sending.because.iter().any(|cause| {
                 self.session
                     .record(cause.id())
-                    .is_some_and(|record| matches!(record.what, E::Pulled { .. }))
+                    .is_some_and(|record| matches!(record.what, E::PrimitiveApplied { .. }))
             }),
             Harm::Contradicts { other, .. } => self.past().any(|record| {
                 let E::Sent { to, detail: own } = record.what else { return false };
@@ -210,8 +210,9 @@ impl Step<'_> {
 
     fn of_leaders(&self, fact: &Fact) -> Option<bool> {
         let what = &self.record.what;
-        let leads = |node: Address| self.is_up(node) && self.card(node).glance.role.is_alone();
-        let wins = |won: &u64| matches!(what, E::Noted(P::Role { role, epoch }) if role.is_alone() && epoch == won);
+        let leads =
+            |node: Address| self.is_up(node) && self.card(node).status.role.is_leader_or_primary();
+        let wins = |won: &u64| matches!(what, E::Noted(P::Role { role, epoch }) if role.is_leader_or_primary() && epoch == won);
         let needed = self.session.quorum(&self.scene).map(|quorum| quorum.needed);
         Some(match fact {
             Fact::MissesLeader { leader } | Fact::FreesLease { holder: leader } => {
@@ -225,7 +226,7 @@ impl Step<'_> {
             }
             Fact::GetsLease { epoch } | Fact::StartsView { epoch } => wins(epoch),
             Fact::TakesTurn => {
-                matches!(what, E::Sent { .. }) && self.card(self.who).glance.role.leads()
+                matches!(what, E::Sent { .. }) && self.card(self.who).status.role.is_leading()
             }
             Fact::Commits { slot } => {
                 matches!(what, E::Noted(P::Decided { slot: own, .. }) if own == slot)
@@ -277,7 +278,9 @@ impl Step<'_> {
             }
             Fact::AnswersPing => {
                 let health = self.past().find_map(|record| match record.what {
-                    E::Client(ClientReport::Judged { node, healthy, .. }) if node == self.who => {
+                    E::Client(ClientReport::HealthChanged { node, healthy, .. })
+                        if node == self.who =>
+                    {
                         Some(healthy)
                     }
                     _ => None,
@@ -285,12 +288,14 @@ impl Step<'_> {
                 matches!(self.record.who, Some(Address::Monitor(_))) && health != Some(false)
             }
             Fact::RaisesAlarm { member } => {
-                matches!(what, E::Client(ClientReport::Judged { node, healthy: false, .. }) if node == member)
+                matches!(what, E::Client(ClientReport::HealthChanged { node, healthy: false, .. }) if node == member)
             }
             Fact::LosePower { nodes, .. } => {
-                nodes.iter().all(|node| self.card(*node).life == ProcessState::Down)
+                nodes.iter().all(|node| self.card(*node).process_state == ProcessState::Down)
             }
-            Fact::SharesBug { .. } => *what == E::Life(ProcessState::Down) && !self.is_up(self.who),
+            Fact::SharesBug { .. } => {
+                *what == E::StateChanged(ProcessState::Down) && !self.is_up(self.who)
+            }
             Fact::RejectsFalseMessage { sender } => {
                 matches!(what, E::Noted(P::Contained { from, .. } | P::Accuses { culprit: from, .. }) if from == sender)
             }
@@ -300,9 +305,11 @@ impl Step<'_> {
             }
             Fact::Returns { how, missed } => self.is_up(self.who) && self.has_missed(*how, *missed),
             Fact::HasCaughtUp { missed: Missed::Commits { last, .. }, .. } => {
-                self.card(self.who).glance.decided >= *last
+                self.card(self.who).status.decided >= *last
             }
-            Fact::HasCaughtUp { .. } => matches!(what, E::Noted(P::Holds(_) | P::Stored { .. })),
+            Fact::HasCaughtUp { .. } => {
+                matches!(what, E::Noted(P::ValueStored(_) | P::Stored { .. }))
+            }
             Fact::EndsDoubt { commits, source } => {
                 let mut causes = std::iter::successors(Some(self.record), |record| {
                     self.session.record(record.because.first()?.id())
@@ -342,9 +349,9 @@ impl Step<'_> {
                 })
             }
             Missed::Keys | Missed::Data => {
-                let last = self
-                    .past()
-                    .find(|record| matches!(record.what, E::Noted(P::Holds(_) | P::Stored { .. })));
+                let last = self.past().find(|record| {
+                    matches!(record.what, E::Noted(P::ValueStored(_) | P::Stored { .. }))
+                });
                 last.is_some_and(|record| record.who != Some(self.who))
             }
             Missed::Unknown => true,

@@ -11,8 +11,8 @@ const BYZANTINE_TOLERANT: [&str; 4] = ["pbft", "tendermint", "hotstuff", "genera
 
 /// Returns whether the word fits the verdict, and neither calls a lie tolerated by chance.
 fn has_right_word(session: &Session, headline: &Headline) -> bool {
-    let [verdict, _] = &headline.says;
-    let words: &[&str] = match headline.word.as_str() {
+    let [verdict, _] = &headline.explanation;
+    let words: &[&str] = match headline.status.as_str() {
         "TOLERATED" => &["Tolerated"],
         "UNHARMED" => &["Unharmed"],
         "RECOVERED" => &["Recovered"],
@@ -30,7 +30,7 @@ fn has_right_word(session: &Session, headline: &Headline) -> bool {
 
 /// Returns `false` for a sentence that is no verdict at all.
 pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
-    let [verdict, _] = &headline.says;
+    let [verdict, _] = &headline.explanation;
     let newest = seen.latest_fault().expect("a fault");
     if verdict.starts_with("No effect so far") || !newest.has_acted {
         return verdict.starts_with("No effect so far") && !newest.has_acted;
@@ -81,7 +81,7 @@ pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
             failed > 0 && !stands("false suspicion")
         }
         "Not detected yet" => !since_fault
-            .any(|record| matches!(record.what, EventKind::Noted(ProtocolEvent::Buries(_)))),
+            .any(|record| matches!(record.what, EventKind::Noted(ProtocolEvent::DeclaredDead(_)))),
         other if other.starts_with("Serving, but the replicas differ") => {
             let checked = session.verdicts();
             let converges = checked.iter().find(|own| own.property == "converges");
@@ -90,7 +90,7 @@ pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
         other if other.starts_with("Serving, but") => {
             failed == 0
                 && (stands("lacks acknowledged data")
-                    || session.scene().nodes.iter().any(|node| node.inbox > 1))
+                    || session.snapshot().nodes.iter().any(|node| node.inbox > 1))
         }
         other if other.starts_with("Writes have stopped") => !writes,
         other if other.starts_with("A running node is suspected") => stands("false suspicion"),

@@ -77,7 +77,7 @@ impl<'a> NodeCards<'a> {
             run,
             target,
             leader,
-            reference_length: reference_length(&run.scene.nodes, leader),
+            reference_length: reference_length(&run.snapshot.nodes, leader),
             is_question_open,
             diagram: if is_question_open { None } else { summary.diagram.as_ref() },
         }
@@ -156,7 +156,7 @@ impl<'a> NodeCards<'a> {
 
     /// Returns a label such as `zone eu/a`, or nothing if the node has no region or zone.
     fn zone_label(&self, node: &NodeSnapshot) -> String {
-        let Some(location) = self.run.scene.places.get(node.address.index()) else {
+        let Some(location) = self.run.snapshot.locations.get(node.address.index()) else {
             return String::new();
         };
         let parts = [location.region.as_str(), location.zone.as_str()];
@@ -182,7 +182,7 @@ impl<'a> NodeCards<'a> {
     /// Returns the width of the longest name and role.
     pub fn title_width(&self) -> u16 {
         let terminology = self.run.terminology();
-        let nodes = self.run.scene.nodes.iter();
+        let nodes = self.run.snapshot.nodes.iter();
         let titles =
             nodes.map(|node| format!("{} {}", node.address, terminology.role(node.status().role)));
         titles.map(|title| title.width() as u16).max().unwrap_or(0)

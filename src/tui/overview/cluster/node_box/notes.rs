@@ -12,7 +12,7 @@ use crate::english;
 use crate::lab::assessment::{BACKLOG_MIN, FaultEffect};
 use crate::oracles::Subject;
 use crate::sim::{EventKind, Instant, NodeSnapshot, ProcessState, Role, Span};
-use crate::tui::widgets::event_glyphs::span as format_span;
+use crate::tui::widgets::event_glyphs::format_duration as format_span;
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -129,13 +129,13 @@ impl NodeCards<'_> {
         let role = node.status().role;
         let name = self.run.terminology().role(role);
         match node.process_state() {
-            ProcessState::Down if role.leads() => {
+            ProcessState::Down if role.is_leading() => {
                 first_fitting(&[&format!("was {name}")], room, StyleRole::Muted)
             }
             ProcessState::Down => None,
             // A paused node's role could reveal the answer to a lesson's question.
             ProcessState::Paused if self.is_question_open => None,
-            ProcessState::Paused if role.leads() && !self.is_leader(node) => {
+            ProcessState::Paused if role.is_leading() && !self.is_leader(node) => {
                 first_fitting(&[&format!("stale {name}")], room, StyleRole::Error)
             }
             ProcessState::Paused => first_fitting(&[name], room, StyleRole::Muted),
@@ -168,7 +168,7 @@ impl NodeCards<'_> {
         if !self.has_versions() {
             return None;
         }
-        let version = &self.run.scene.places.get(node.address.index())?.version;
+        let version = &self.run.snapshot.locations.get(node.address.index())?.version;
         first_fitting(
             &[&format!("version {version}"), &format!("v{version}")],
             room,
@@ -184,7 +184,7 @@ impl NodeCards<'_> {
     /// failed nodes have in common. Applies only while a lesson's question is open, in a scenario
     /// with both zones and versions.
     pub(super) fn correlation_clues(&self, node: &NodeSnapshot, room: usize) -> Option<Vec<Spans>> {
-        let location = self.run.scene.places.get(node.address.index())?;
+        let location = self.run.snapshot.locations.get(node.address.index())?;
         if !self.is_question_open || !self.has_versions() || location.zone.is_empty() {
             return None;
         }
@@ -203,7 +203,7 @@ impl NodeCards<'_> {
     fn crashes(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
         let mut crashes = self.run.session.newest_records().filter(|record| {
             record.who == Some(node.address)
-                && matches!(record.what, EventKind::Life(ProcessState::Down))
+                && matches!(record.what, EventKind::StateChanged(ProcessState::Down))
         });
         let latest = format_span(crashes.next()?.at.since(Instant::ZERO));
         let [long, short] = match crashes.count() + 1 {

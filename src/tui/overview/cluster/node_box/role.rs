@@ -58,7 +58,7 @@ impl NodeCards<'_> {
                 StyleRole::Error
             }
         };
-        let border = if role.leads() { BorderStyle::Thick } else { BorderStyle::Round };
+        let border = if role.is_leading() { BorderStyle::Thick } else { BorderStyle::Round };
         RoleLabel { border, style, wordings }
     }
 
@@ -66,7 +66,7 @@ impl NodeCards<'_> {
         if matches!(role, Role::Candidate | Role::PreCandidate) {
             return Claim::Candidate;
         }
-        if !role.leads() {
+        if !role.is_leading() {
             return Claim::None;
         }
         // Only a leader or a primary can be stale. Several proposers or coordinators may coexist.
@@ -94,7 +94,7 @@ fn abbreviate(role: Role, name: &str) -> &str {
     match role {
         Role::PreCandidate => "pre-cand.",
         // The protocol has its own name for the role. Keep the first word.
-        _ if name != role.word() => name.split(' ').next().unwrap_or(name),
+        _ if name != role.name() => name.split(' ').next().unwrap_or(name),
         Role::Coordinator => "coord.",
         Role::Participant => "partic.",
         _ => name,

@@ -30,7 +30,7 @@ impl NodeCards<'_> {
     pub fn usual_lines(&self) -> u16 {
         // Without facts, there is one line for the log and one for the timer.
         let Some(diagram) = self.diagram else { return 2 };
-        let nodes = self.run.scene.nodes.iter();
+        let nodes = self.run.snapshot.nodes.iter();
         nodes.map(|node| diagram.facts(node.address).len() as u16).max().unwrap_or(0).max(1)
     }
 
@@ -116,7 +116,7 @@ impl NodeCards<'_> {
             parts.push(format!("log {}", log::effective_length(node, self.leader)));
         }
 
-        let is_first_epoch = self.run.scene.nodes.iter().all(|other| other.status().epoch <= 1);
+        let is_first_epoch = self.run.snapshot.nodes.iter().all(|other| other.status().epoch <= 1);
         if is_first_epoch {
             parts.reverse();
         }

@@ -57,7 +57,7 @@ fn arrow(frame: &Frame<'_>, card_of: CardOf<'_>, citation: &Citation) -> Option<
 
 /// Names the cited message. The name of a stale write includes its value and its epoch.
 fn message_name(session: &Session, citation: &Citation, path: &MessagePath) -> String {
-    let name = path.word(session);
+    let name = path.label(session);
     let Citation::StaleWrite { epoch, .. } = citation else { return name };
     let value = session.carried_name(path.sent);
     format!("{}, epoch {epoch}", with_value(&name, value.as_deref()))

@@ -85,7 +85,7 @@ impl Exchange {
             is_outgoing: self.is_outgoing,
             is_all_impaired: self.is_all_impaired(),
             is_hub_selected: frame.target == Some(self.hub),
-            is_hub_leader: hub.is_some_and(|node| node.status().role.leads()),
+            is_hub_leader: hub.is_some_and(|node| node.status().role.is_leading()),
             detector_hub: is_failure_detector.then_some(Reverse(self.hub)),
             last_sent_at: self.messages.iter().map(|message| message.path.sent_at).max(),
         }
@@ -102,7 +102,7 @@ pub(super) fn recent(frame: &Frame<'_>, paths: &[MessagePath]) -> Vec<Message> {
     // longest latency, or within `glow`, the least time for which a message is visible.
     let last_end = between_nodes.clone().map(end_of).max().unwrap_or(frame.now());
     let longest_latency = frame.session().scenario().network.longest_latency();
-    let last_exchange_start = ago(last_end, frame.options.glow.max(longest_latency));
+    let last_exchange_start = ago(last_end, frame.options.min_visible_time.max(longest_latency));
     let impaired_since = impaired_since(frame);
     let is_recent = |path: &&MessagePath| {
         end_of(path) >= last_exchange_start

@@ -183,7 +183,7 @@ impl Message {
         let path = &self.path;
         let plain = match session.message_name(path.sent) {
             Some(label) => [label.full, label.short],
-            None => [path.word(session), path.detail.kind.name.to_owned()],
+            None => [path.label(session), path.detail.kind.name.to_owned()],
         };
         // While a node is Byzantine, show the values of honest messages too, so that a forged value
         // can be compared with them.

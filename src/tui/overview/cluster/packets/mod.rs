@@ -116,7 +116,7 @@ impl Traffic {
         }
 
         // The simulated time that plays while the fastest message crosses the screen.
-        let crossing = frame.options.glow;
+        let crossing = frame.options.min_visible_time;
         let clock = match frame.summary.playback {
             Some(playback) => playback.clock(frame.now(), crossing),
             None => RealClock::steady(crossing),

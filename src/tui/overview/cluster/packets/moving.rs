@@ -46,7 +46,7 @@ fn choose(frame: &Frame<'_>, motion: &Motion<'_>, paths: &[MessagePath]) -> Vec<
     let visible_since = motion.since();
     let mut candidates: Vec<&MessagePath> =
         paths.iter().filter(|path| !ended_before(path, visible_since)).collect();
-    let simulated_per_crossing = frame.options.glow;
+    let simulated_per_crossing = frame.options.min_visible_time;
     if simulated_per_crossing >= SAMPLING_THRESHOLD {
         candidates = sample(candidates, paths.len(), motion);
     }

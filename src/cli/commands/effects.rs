@@ -1,7 +1,6 @@
 //! `faultlab effects`: the measured effect of each mechanism on each failure class.
 //!
-//! Each failure class is injected with every mechanism turned on and off. The command's older name
-//! is `faultlab remedies`.
+//! Each failure class is injected with every mechanism turned on and off.
 //!
 //! A *mechanism* is a fault-tolerance feature that a setting, its *switch*, turns on. The report
 //! has a block for each failure class, with a row for each mechanism that made a difference. The
