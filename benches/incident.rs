@@ -21,7 +21,7 @@ fn timed(work: impl FnOnce()) -> Duration {
 
 fn main() {
     let start = builtin_content::named("facebook-2021").expect("it is built in");
-    let mut state = State::new(start, Options::default()).expect("the default keys are valid");
+    let mut state = State::new(start, Options::default());
     // Simulate the whole incident in one tick. A tick runs until its closure reports that the
     // frame's time is up, and this closure never does.
     let day = timed(|| app::tick(&mut state, 0, &mut || false));

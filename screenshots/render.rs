@@ -33,7 +33,7 @@ fn open(start: Start) -> State {
     let list_home_entries =
         || [builtin_content::course(&BTreeMap::new(), 0), builtin_content::scenarios()].concat();
     let options = Options { list_home_entries, ..Options::default() };
-    State::new(start, options).expect("the default keys are valid")
+    State::new(start, options)
 }
 
 fn lab(name: &str) -> State {

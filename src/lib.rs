@@ -76,7 +76,6 @@ macro_rules! invariant {
 pub mod causes;
 #[cfg(feature = "terminal")]
 pub mod cli;
-mod compat;
 mod design;
 mod english;
 pub mod experiments;

@@ -93,7 +93,7 @@ impl User {
         let backend = CrosstermBackend::new(io::sink());
         let terminal = Terminal::with_options(backend, TerminalOptions { viewport });
         let mut user = User {
-            state: State::new(Start::Home, options()).expect("the standard keys"),
+            state: State::new(Start::Home, options()),
             terminal: terminal.expect("a sink takes anything"),
             place: String::new(),
             presses: 0,
@@ -105,7 +105,7 @@ impl User {
 
     /// Starts the program again, with the progress so far. The next keys belong to `place`.
     pub fn go_home(&mut self, place: &str) {
-        self.state = State::new(Start::Home, options()).expect("the standard keys");
+        self.state = State::new(Start::Home, options());
         self.state.size = (AREA.width, AREA.height);
         place.clone_into(&mut self.place);
         self.presses = 0;

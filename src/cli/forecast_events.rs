@@ -13,7 +13,6 @@ use super::count_events::{EventCounter, PlannedRun};
 use crate::faults::FaultSpec;
 use crate::lab::Scenario;
 use crate::lab::scenario::script::idle::is_script_over;
-use crate::sim::script::directive::ScriptLine;
 use crate::sim::{Input, Instant, Plan, Span, StartCondition, TimedInput};
 
 /// The estimate must exceed the limit by this factor.
@@ -188,8 +187,7 @@ impl<'a> Forecast<'a> {
         mut changes: &[TimedInput],
         baseline_rate: f64,
     ) -> Option<()> {
-        let last_line =
-            changes.iter().rfind(|change| ScriptLine::from_input(&change.input).is_some());
+        let last_line = changes.iter().rfind(|change| change.input.script_line().is_some());
         self.last_script_line = last_line.map_or(Instant::ZERO, |line| line.at);
         loop {
             let end = changes.first().map_or(run.until, |change| change.at);

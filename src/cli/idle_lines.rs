@@ -76,5 +76,5 @@ pub(super) fn was_saved_by_lab(idle_line: &Problem, text: &str) -> bool {
     let [_, Step::Item(index)] = &idle_line.path[..] else { return false };
     let Ok(scenario) = read_scenario("", text) else { return false };
     let is_saved_session = saved_seed(text).is_some();
-    is_saved_session && scenario.script().nth(*index).is_some_and(|line| line.at > Span::ZERO)
+    is_saved_session && scenario.script_lines().nth(*index).is_some_and(|line| line.at > Span::ZERO)
 }

@@ -118,8 +118,8 @@ fn run(
 ) -> Result<ExitCode> {
     super::output::progress_line::stop();
     tui::terminal::run_prepared(start, options, headless_alternative, &|state: &mut tui::State| {
-        state.app_mut().keep_theme = Some(save_theme);
-        state.app_mut().keep_replay = Some(write_replay);
+        state.app.keep_theme = Some(save_theme);
+        state.app.keep_replay = Some(write_replay);
         prepare(state);
     })
     .map_err(CliError::Terminal)
@@ -269,7 +269,8 @@ fn home_entries() -> Vec<HomeEntry> {
             entries.push(HomeEntry {
                 kind: EntryKind::Replay,
                 name: path.display().to_string(),
-                protocol: "",
+                protocol: None,
+                status: None,
                 description: path.display().to_string(),
             });
         }

@@ -16,7 +16,6 @@ use crate::lab::{Scenario, ScenarioFile, Session};
 use crate::lessons::Lesson;
 use crate::lessons::course::CourseLesson;
 use crate::lessons::format::LessonStep;
-use crate::sim::script::directive::ScriptLine;
 use crate::sim::{Instant, Span};
 use crate::talks::{Talk, TalkStep};
 use crate::workloads::WorkloadSpec;
@@ -67,7 +66,7 @@ fn refusal(run: &PlannedRun, when: &str) -> CliError {
 /// Returns the number of requests that arrive whatever fails. Each is at least one event.
 fn request_count(run: &PlannedRun) -> u64 {
     // A script can stop the clients.
-    if run.journal.iter().any(|timed| ScriptLine::from_input(&timed.input).is_some()) {
+    if run.journal.iter().any(|timed| timed.input.script_line().is_some()) {
         return 0;
     }
     if let Some(graph) = run.scenario.service_graph() {
@@ -186,7 +185,7 @@ pub(super) fn require_talk_within_limit(name: &str, talk: &Talk) -> Result<()> {
         let steps = talk.steps.iter().filter(|step| step.run == run.name);
         let mut until = steps.map(step_end).max().unwrap_or_default();
         // A script is played to its end, to learn whether each line does something.
-        if scenario.script().next().is_some() {
+        if !scenario.script.is_empty() {
             until = until.max(scenario.until);
         }
         require_within_limit(name, scenario, run.seed, until)?;

@@ -14,6 +14,7 @@ use super::classes::{
 };
 use super::spec::{Cut, FaultSpec, Target};
 use super::taxonomy_types::{Class, Variant};
+use crate::sim::script::{Interception, Sentence};
 use crate::sim::{Content, CorruptionSite, CrashDurability, LieKind, Span, TriggerEvent};
 
 /// Returns the class that a fault belongs to.
@@ -87,6 +88,10 @@ pub fn variant(spec: &FaultSpec) -> &'static Variant {
         FaultSpec::Partition { kind: Cut::Partial, .. } => &partition::PARTIAL,
         FaultSpec::Partition { kind: Cut::CannotSend, .. } => &partition::CANNOT_SEND,
         FaultSpec::Partition { kind: Cut::CannotReceive, .. } => &partition::CANNOT_RECEIVE,
+        FaultSpec::Scripted { sentence: Sentence::Intercept(Interception::Drop, _), .. } => {
+            &omission::CHANNEL
+        }
+        FaultSpec::Scripted { .. } => &timing::SLOW_LINK,
         FaultSpec::After { fault, .. } => variant(fault),
     }
 }
@@ -135,7 +140,8 @@ macro_rules! targets {
             | FaultSpec::GrayLink { node, .. }
             | FaultSpec::GrayContent { node, .. }
             | FaultSpec::FlipBit { node, .. }
-            | FaultSpec::FaultyCore { node, .. } => (Some(node), None),
+            | FaultSpec::FaultyCore { node, .. }
+            | FaultSpec::Scripted { node, .. } => (Some(node), None),
             FaultSpec::Equivocate { nodes, second: other }
             | FaultSpec::Lie { nodes, to: other, .. }
             | FaultSpec::Withhold { nodes, from: other } => (Some(nodes), other.$borrow()),
@@ -217,8 +223,7 @@ impl fmt::Display for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Inflections { s, its, clock } = Inflections::of(self);
         match self {
-            // A fault from a script is described by its line, such as `drop Accept n1 -> n3`.
-            _ if let Some(script_line) = self.script_step() => script_line.fmt(f),
+            FaultSpec::Scripted { sentence, .. } => sentence.fmt(f),
             FaultSpec::CrashStop { node } => write!(f, "crash {node} permanently"),
             FaultSpec::CrashRecovery { node, down: Span::ZERO, .. } => {
                 write!(f, "wipe the disk of {node}")

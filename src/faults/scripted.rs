@@ -1,28 +1,19 @@
 //! The faults that scripts and manual mode inject.
 //!
-//! A `Sentence` is one line of a script, such as `drop Accept n1 -> n3`. `FaultSpec` is a public
-//! enum, so adding a variant for such lines would break users' code. Instead, a link fault that
-//! drops and delays nothing carries the line, as the name of the link's receiving end (see
-//! `sim::script::directive`):
-//!
-//! ```text
-//! ChannelOmission { from: n1, to: Named(["script:drop Accept n1 -> n3"]), rate: 0 }
-//! ```
-//!
-//! A dropped message is carried by a `ChannelOmission`, so that it is classed as an omission. A
-//! held or duplicated message, or a timer that fires early, is carried by a `SlowLink`, a timing
-//! fault. A crash is an ordinary `CrashStop` and carries no line.
+//! A `Sentence` is one line of a script, such as `drop Accept n1 -> n3`. A dropped message is an
+//! omission. A held or duplicated message, or a timer that fires early, is a timing fault. A crash
+//! is an ordinary `CrashStop`.
 
 use super::{FaultSpec, Target};
+use crate::sim::Address;
 use crate::sim::client::{ANSWER, CALL};
 use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::script::{Interception, Pattern, Sentence, directive};
-use crate::sim::{Address, Rate, Span};
+use crate::sim::script::{Interception, Pattern, Sentence};
 
 impl FaultSpec {
     /// Returns the fault that a line of a script injects, if any.
     pub(crate) fn from_script_step(sentence: &Sentence) -> Option<FaultSpec> {
-        let from = match sentence {
+        let node = match sentence {
             Sentence::Crash(node) | Sentence::CrashAfter { node, .. } => {
                 return Some(FaultSpec::CrashStop { node: Target::Node(*node) });
             }
@@ -30,22 +21,12 @@ impl FaultSpec {
             Sentence::Fire { owner: node, .. } => Target::Node(*node),
             _ => return None,
         };
-        let to = Target::Named(vec![directive::encode(sentence)]);
-        Some(match sentence {
-            Sentence::Intercept(Interception::Drop, _) => {
-                FaultSpec::ChannelOmission { from, to, rate: Rate::NEVER }
-            }
-            _ => FaultSpec::SlowLink { from, to, by: Span::ZERO, jitter: Span::ZERO },
-        })
+        Some(FaultSpec::Scripted { node, sentence: sentence.clone() })
     }
 
-    /// Returns the line of a script that this fault carries, if any.
-    pub(crate) fn script_step(&self) -> Option<Sentence> {
-        let (FaultSpec::ChannelOmission { to, .. } | FaultSpec::SlowLink { to, .. }) = self else {
-            return None;
-        };
-        let Target::Named(names) = to else { return None };
-        Sentence::parse(directive::decode(names.first()?)?)
+    /// Returns the line of a script that this fault is, if any.
+    pub(crate) const fn script_step(&self) -> Option<&Sentence> {
+        if let FaultSpec::Scripted { sentence, .. } = self { Some(sentence) } else { None }
     }
 
     /// Returns the display name of the fault's variant.
@@ -62,7 +43,7 @@ impl FaultSpec {
     /// Says what a scripted fault did: `Accept from n1 to n3 was lost`.
     pub(crate) fn scripted_effect(&self) -> Option<String> {
         match self.script_step()? {
-            Sentence::Intercept(action, pattern) => Some(describe_interception(action, &pattern)),
+            Sentence::Intercept(action, pattern) => Some(describe_interception(*action, pattern)),
             Sentence::Fire { owner: node, timer } => {
                 let timer = timer.as_deref().map_or("timeout", timer_title);
                 Some(format!("{node}'s {timer} expired early"))

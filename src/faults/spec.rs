@@ -8,6 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 pub use super::target::Target;
 use crate::sim::lookalikes::to_ascii;
+use crate::sim::script::Sentence;
 use crate::sim::{
     Content, CorruptionSite, CrashDurability, Domain, LieKind, Rate, Span, TriggerEvent,
 };
@@ -439,6 +440,14 @@ pub enum FaultSpec {
         lasts: Option<Span>,
         /// The fault to inject when the trigger fires.
         fault: Box<FaultSpec>,
+    },
+    /// A line of a script that drops, holds or duplicates messages, or fires a timer early. Files
+    /// have it in their `script`, and not among their faults.
+    #[serde(skip)]
+    Scripted {
+        /// The sender of the messages, or the owner of the timer.
+        node: Target,
+        sentence: Sentence,
     },
 }
 

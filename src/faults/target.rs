@@ -5,7 +5,6 @@ use std::fmt;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
-use crate::sim::script::directive;
 use crate::sim::{Address, Choice};
 
 /// The nodes that a fault affects.
@@ -67,13 +66,6 @@ impl TryFrom<SerializedTarget> for Target {
                 addresses.map_or(Target::Named(names), Target::Nodes)
             }
         };
-        if let Target::Named(names) = &target {
-            // Scripted faults use a reserved prefix in these names, which a file may not contain.
-            for name in names {
-                directive::check_not_reserved(name)
-                    .map_err(|reason| format!("{reason}; expected a node or a service"))?;
-            }
-        }
         Ok(target)
     }
 }

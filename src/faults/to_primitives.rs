@@ -51,9 +51,7 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
         }
         FaultSpec::GrayLink { node, rate } => gray::plan_client_loss(node, *rate),
         FaultSpec::Equivocate { nodes, second } => byzantine::equivocate(nodes, second.as_ref()),
-        FaultSpec::Lie { nodes, kind: says, to } => {
-            byzantine::alter_messages(nodes, *says, to.as_ref())
-        }
+        FaultSpec::Lie { nodes, kind, to } => byzantine::alter_messages(nodes, *kind, to.as_ref()),
         FaultSpec::Withhold { nodes, from } => byzantine::withhold(nodes, from.as_ref()),
         FaultSpec::Replay { nodes, rate } => byzantine::replay(nodes, *rate),
         FaultSpec::FlipBit { node, place, rate } => silent_corruption::plan(node, *place, *rate),
@@ -73,6 +71,8 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
         FaultSpec::Surge { factor } => overload::surge(*factor),
         FaultSpec::Burst { calls } => overload::burst(*calls),
         FaultSpec::Partition { kind, isolate } => partition::plan(*kind, isolate, nodes),
+        // The director carries out a line of a script.
+        FaultSpec::Scripted { .. } => Plan::default(),
         FaultSpec::After { event, times, lasts, fault } => {
             // Plan the inner fault, make it wait for the trigger, and let `lasts` override its
             // duration.

@@ -117,7 +117,10 @@ fn check_targets(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
         }
         FaultSpec::Correlated { name, of, .. } => check_domain(name.as_deref(), of.as_ref(), nodes),
         FaultSpec::Partition { kind, isolate } => check_partition(*kind, isolate, nodes),
-        FaultSpec::Surge { .. } | FaultSpec::Burst { .. } | FaultSpec::After { .. } => Ok(()),
+        FaultSpec::Surge { .. }
+        | FaultSpec::Burst { .. }
+        | FaultSpec::After { .. }
+        | FaultSpec::Scripted { .. } => Ok(()),
     }
 }
 
@@ -133,6 +136,7 @@ fn check_parameters(spec: &FaultSpec) -> Result<(), InvalidFault> {
         | FaultSpec::Withhold { .. }
         | FaultSpec::DivergentSetting { .. }
         | FaultSpec::SoftwareBug { .. }
+        | FaultSpec::Scripted { .. }
         | FaultSpec::Partition { .. } => Ok(()),
         FaultSpec::SendOmission { rate, .. }
         | FaultSpec::ReceiveOmission { rate, .. }

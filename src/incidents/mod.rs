@@ -10,7 +10,6 @@
 //!
 //! CONTRIBUTING.md says how to add a built-in incident.
 
-pub mod builtin_summaries;
 mod cause_tree;
 mod compare_with_sources;
 mod failing_part;
@@ -46,7 +45,9 @@ pub use what_if_run::Rerun;
 
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::{builtin, revisions};
+use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Problem, Report, Scenario, read_ron};
+use crate::sim::Instant;
 
 /// The name and the text of each built-in incident.
 pub const INCIDENTS: [(&str, &str); 4] = [
@@ -88,7 +89,22 @@ fn resolve(name: &str, text: &str) -> Result<Incident, Report> {
     Ok(incident)
 }
 
+/// Returns the index of the last sample at or before `at`. A run is sampled once per `PERIOD`.
+const fn sample_at(at: Instant) -> usize {
+    (at.0 / PERIOD.0) as usize
+}
+
 impl Incident {
+    /// Converts simulated time to the UTC time of day, such as `16:30`.
+    pub fn time_of_day(&self, at: Instant) -> String {
+        self.clock.time(sample_at(at)).of_day().to_string()
+    }
+
+    /// Returns the date that goes with `time_of_day`.
+    pub fn date(&self, at: Instant) -> String {
+        self.clock.date_at(sample_at(at)).unwrap_or_else(|| self.clock.date.clone())
+    }
+
     /// Returns whether the file has any of the fields that tell the incident as a story.
     fn has_story(&self) -> bool {
         self.opening.is_some()

@@ -17,6 +17,7 @@
 mod builtin;
 pub mod conditions;
 pub(crate) mod course;
+pub(crate) mod directive;
 #[cfg(test)]
 mod exam_tests;
 pub mod format;

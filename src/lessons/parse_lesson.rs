@@ -8,7 +8,7 @@ use super::{course, validate, version};
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::revisions;
 use crate::lab::{Problem, Report, read_ron};
-use crate::sim::script::directive;
+use crate::lessons::directive;
 
 /// Parses and validates a lesson file.
 ///

@@ -4,10 +4,9 @@
 //! them, so they never change. User-facing text uses the display names, and files may use those as
 //! aliases.
 
-use serde::{Deserialize, Deserializer, de};
+use serde::{Deserialize, Deserializer};
 
 use super::{Mechanism, all, of_switch};
-use crate::sim::script::directive;
 
 impl Mechanism {
     /// Returns the mechanism's display name, such as `idempotency key`.
@@ -130,18 +129,6 @@ pub(crate) fn setting_id(name: &str) -> &str {
 /// Deserializes the name of an on/off setting, accepting its display name as an alias.
 pub(crate) fn deserialize_switch<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     Ok(setting_id(&String::deserialize(from)?).to_owned())
-}
-
-/// Like `deserialize_switch`, but rejects names with a reserved prefix. Scripts store some commands
-/// (*directives*) as such switch names. Use this for fields that can only hold a real switch.
-pub(crate) fn deserialize_plain_switch<'de, D: Deserializer<'de>>(
-    from: D,
-) -> Result<String, D::Error> {
-    let name = deserialize_switch(from)?;
-    if let Err(why) = directive::check_not_reserved(&name) {
-        return Err(de::Error::custom(format!("{why}; expected the name of a switch")));
-    }
-    Ok(name)
 }
 
 #[cfg(test)]

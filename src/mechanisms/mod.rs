@@ -24,7 +24,7 @@ pub(crate) mod rules;
 mod setting_safety_impact;
 
 pub(crate) use display_names::{
-    deserialize_plain_switch, deserialize_switch, option_effect, setting_id, setting_title, title,
+    deserialize_switch, option_effect, setting_id, setting_title, title,
 };
 pub(crate) use setting_safety_impact::{SafetyRole, safety_role};
 

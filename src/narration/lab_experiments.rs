@@ -153,6 +153,7 @@ impl ProtocolExperiments {
             session.commands().iter().any(|(_, command)| matches!(command, RunCommand::Set { .. }));
         !has_set_switch
             && scenario.switches.is_empty()
+            && scenario.script.is_empty()
             && self.cluster.as_ref().is_some_and(|default| default.protocol == scenario.protocol)
     }
 

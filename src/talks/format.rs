@@ -219,7 +219,7 @@ impl Run {
     /// Applies setting overrides to the run's scenario. Errors are reported at the run's `with`
     /// field.
     fn apply_overrides(&mut self, settings: &str) -> Result<(), Problem> {
-        crate::sim::script::directive::check_not_reserved(settings)
+        crate::lessons::directive::check_not_reserved(settings)
             .map_err(|why| Problem::at(&[Field("with")], why, "settings such as `nodes = 5`"))?;
         // Drop the scenario's expectations and its place in the `faultlab matrix` table, which no
         // longer apply once its settings change.

@@ -3,7 +3,7 @@
 //!
 //! Two kinds of input become a `deck` of slides instead: a lesson of the course, and a replay that
 //! was recorded in *manual mode*. In that mode the user drives the run with script lines such as
-//! `crash n1`. Each line is stored as a `RunCommand::Set`, and `RunCommand::sentence` returns it.
+//! `crash n1`.
 
 use super::deck;
 use super::format::{Answer, Question, Run, Talk, TalkStep, View};
@@ -72,7 +72,7 @@ fn describe_command(command: &RunCommand) -> String {
     match command {
         RunCommand::Inject { fault, .. } => fault.to_string(),
         RunCommand::Heal(fault) => format!("heal {fault}"),
-        _ if let Some(text) = command.sentence() => text.to_owned(),
+        RunCommand::Script(sentence) => sentence.to_string(),
         RunCommand::Set { switch, on } => {
             format!("turn {switch} {}", if *on { "on" } else { "off" })
         }

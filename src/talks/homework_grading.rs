@@ -144,14 +144,10 @@ fn commands_so_far(session: &Session) -> impl Iterator<Item = &RunCommand> {
 /// Describes a command that changes a feature toggle, such as `retry off`. Grading counts each such
 /// change as a fault.
 ///
-/// Returns `None` for any other command, including a script line of manual mode (`sentence`), which
-/// is also stored as a `Set`. The capacity limit toggle does not count either, because the lab
-/// turns it on automatically when a student injects overload.
+/// The capacity limit does not count, because the lab turns it on when a student injects overload.
 fn describe_switch(command: &RunCommand) -> Option<String> {
     match command {
-        RunCommand::Set { switch, on }
-            if switch != CAPACITY_LIMIT && command.sentence().is_none() =>
-        {
+        RunCommand::Set { switch, on } if switch != CAPACITY_LIMIT => {
             Some(format!("{switch} {}", if *on { "on" } else { "off" }))
         }
         _ => None,

@@ -32,6 +32,11 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
                 };
                 check_fault_spec(&planned, scenario)
             }
+            RunCommand::Script(_) => Err(Problem::at(
+                &[],
+                "a step cannot run a script's line",
+                "`Inject`, `Heal` or `Set`",
+            )),
             RunCommand::Heal(id) => check_heal(*id, step.at, &earlier, scenario),
             // Look for the feature toggle in a newly started run first, which is cheap. Some
             // toggles exist only during a fault, so if it is not found there, simulate up to this

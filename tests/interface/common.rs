@@ -58,7 +58,6 @@ pub fn open_lesson(name: &str, file: Option<std::path::PathBuf>) -> State {
     let start =
         Start::Lesson(lesson_paths.first().map_or(name.into(), |it| it.display().to_string()));
     State::new(start, Options { lesson_paths, read_user_lessons, ..Options::default() })
-        .expect("the standard keys")
 }
 
 /// The first three built-in talks as they were in format version 1, which stand for users' own.

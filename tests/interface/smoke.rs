@@ -131,8 +131,7 @@ fn every_protocol_runs_and_shows_a_crash_in_each_view() {
     assert!(scenarios.len() >= 14);
     for scenario in scenarios {
         let name = scenario.title.clone();
-        let mut state =
-            State::new(Start::lab(scenario, 1, &name), Options::default()).expect("keys");
+        let mut state = State::new(Start::lab(scenario, 1, &name), Options::default());
         let advance = |state: &mut State, micros| {
             let lab = state.lab.as_mut().expect("it is open");
             lab.session.advance_to(Instant(micros), u64::MAX);

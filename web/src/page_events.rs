@@ -127,7 +127,7 @@ impl Page {
         let mut options = storage::options();
         options.reduced_motion = opened.calm;
         options.theme = opened.theme.unwrap_or(options.theme);
-        let state = State::new(Start::Home, options).expect("no keymap of one's own");
+        let state = State::new(Start::Home, options);
         let mut page = Page { state, rows: Vec::new(), buttons: Vec::new(), error: None };
         page.resize(opened.size.0, opened.size.1);
         page.open_fragment(&opened.word);

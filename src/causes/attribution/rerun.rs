@@ -52,7 +52,7 @@ impl Variation {
     }
 
     fn omits(&self, input: &Input) -> bool {
-        matches!(input, Input::Inject(fault, _) if self.omitted.contains(fault))
+        input.injected_fault().is_some_and(|fault| self.omitted.contains(&fault))
     }
 
     /// Returns the inputs of the rerun, given those of the run.

@@ -7,7 +7,7 @@ use std::fmt;
 
 use super::pin_fault_targets;
 use super::remedy_candidates::{SafetyEffect, safety_effect};
-use crate::incidents::builtin_summaries::Incident;
+use crate::incidents;
 use crate::lab::parse::name_lookup;
 use crate::lab::session::same_targets::for_rerun;
 use crate::lab::text::fault_descriptions;
@@ -59,10 +59,11 @@ impl RunVariant {
             variants.push(RunVariant::Without(fault.id, description));
         }
 
-        if let Some(incident) = Incident::of(session.scenario()) {
-            for what_if in &incident.changes {
-                let change = Change::Setting(what_if.set.clone());
-                variants.push(RunVariant::Named(what_if.name.clone(), change));
+        if let Some(incident) = incidents::of(session.scenario()) {
+            for (name, what_ifs) in incident.variations() {
+                let settings: Vec<&str> =
+                    what_ifs.iter().map(|&index| incident.what_ifs[index].set.as_str()).collect();
+                variants.push(RunVariant::Named(name, Change::Setting(settings.join(", "))));
             }
         }
 

@@ -10,7 +10,6 @@
 use std::collections::BTreeSet;
 
 use super::pin_fault_targets::selectors_mut;
-use crate::sim::script::directive::ScriptLine;
 use crate::sim::{
     Address, EventKind, FaultId, Input, Instant, NodeSelector, Plan, ProtocolEvent, Record,
     TimedInput,
@@ -141,10 +140,9 @@ impl LeaderSwap {
     ) -> Vec<LeaderSwap> {
         let mut faults = Vec::new();
         for timed in inputs.iter().rev() {
+            // A line of a script is no such input: it acts on one message, whichever node leads.
             let Input::Inject(id, plan) = &timed.input else { continue };
-            // Skip a scripted step too: it acts on one particular message, whichever node leads.
-            if *id == omitted || timed.at > until || ScriptLine::from_input(&timed.input).is_some()
-            {
+            if *id == omitted || timed.at > until {
                 continue;
             }
             let in_run = run_leaders.around(timed.at, until);

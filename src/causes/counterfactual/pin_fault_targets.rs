@@ -16,7 +16,6 @@ use crate::causes::containment::contained_by_placement::majority;
 use crate::causes::trace::index::Memory;
 use crate::lab::Session;
 use crate::sim::collections::SmallMap;
-use crate::sim::script::directive::{NO_FAULT, ScriptLine};
 use crate::sim::{
     Address, EventId, EventKind, FaultId, FaultPrimitive, Input, Instant, NodeSelector, Plan,
     Record, Span, StartCondition, TimedInput, TraceLevel,
@@ -41,11 +40,6 @@ pub fn pin(inputs: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
     let steps_by_fault = applied_by_fault(applied);
     let mut pinned = inputs.to_vec();
     for timed in &mut pinned {
-        // Leave a scripted step as it is. It already names its nodes, and it is triggered by a
-        // message instead of a time.
-        if ScriptLine::from_input(&timed.input).is_some() {
-            continue;
-        }
         if let Input::Inject(fault, plan) = &mut timed.input {
             let steps = steps_by_fault.get(fault).map_or(&[][..], Vec::as_slice);
             *plan = pin_plan(plan, timed.at, steps);
@@ -138,11 +132,7 @@ fn resolve_targets(plan: &mut Plan, applied: &[AppliedStep]) {
 
 /// Returns `inputs`, minus the injection and healing of each fault for which `is_omitted` is true.
 pub fn without(inputs: &[TimedInput], is_omitted: impl Fn(FaultId) -> bool) -> Vec<TimedInput> {
-    let remaining = inputs.iter().filter(|timed| match &timed.input {
-        // `NO_FAULT` marks a scripted step that is not a fault, which a rerun always keeps.
-        Input::Inject(fault, _) | Input::Heal(fault) => *fault == NO_FAULT || !is_omitted(*fault),
-        Input::Set { .. } => true,
-    });
+    let remaining = inputs.iter().filter(|timed| !timed.input.fault().is_some_and(&is_omitted));
     remaining.cloned().collect()
 }
 

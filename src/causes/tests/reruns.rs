@@ -8,7 +8,7 @@ use crate::causes::{Chain, Confirmed, Reruns, pinned};
 use crate::lab::Session;
 use crate::oracles::Signal;
 use crate::oracles::client_harm::Harm;
-use crate::sim::{FaultId, Input, Outcome, TraceLevel};
+use crate::sim::{FaultId, Outcome, TraceLevel};
 
 /// Returns the least and the most harm that a reader could count in a rerun without `omitted`.
 fn harm_without(
@@ -18,11 +18,10 @@ fn harm_without(
     omitted: &BTreeSet<FaultId>,
 ) -> [u64; 2] {
     let mut inputs = pinned(session);
-    inputs.retain(|it| match it.input {
-        Input::Inject(fault, _) | Input::Heal(fault) => {
-            reruns.included.contains(&fault) && !omitted.contains(&fault)
-        }
-        Input::Set { .. } => true,
+    inputs.retain(|it| {
+        it.input
+            .fault()
+            .is_none_or(|fault| reruns.included.contains(&fault) && !omitted.contains(&fault))
     });
     let (period, scenario) = ((reruns.period.start, reruns.period.end), session.scenario());
     let trace = Trace::of_inputs(session, inputs, period.1, TraceLevel::Milestones);

@@ -60,6 +60,6 @@ fn with_clock_stopped(start: Start) -> Start {
         other => return other,
     };
     let mut session = Session::new(scenario, seed);
-    session.apply(RunCommand::say(&Sentence::StopClock));
+    session.apply(RunCommand::Script(Sentence::StopClock));
     Start::Replay { session: Box::new(session), name }
 }

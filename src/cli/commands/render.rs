@@ -274,7 +274,7 @@ impl Args {
     /// Creates the state of the UI, with the requested theme and size.
     fn open(&self, start: Start) -> State {
         let options = Options { theme: self.theme.clone(), ..Options::default() };
-        let mut state = State::new(start, options).expect("no keymap is given that could be wrong");
+        let mut state = State::new(start, options);
         state.size = self.size;
         state
     }
@@ -293,7 +293,7 @@ fn names_talk_or_lesson(argument: &str) -> bool {
 /// Returns whether a scenario has a script, or the user entered script lines in a replay.
 fn has_script(source: &RunSource) -> bool {
     match source {
-        RunSource::Scenario(_, file) => file.scenario.script().next().is_some(),
+        RunSource::Scenario(_, file) => !file.scenario.script.is_empty(),
         RunSource::Replay(replay) => {
             replay.commands.iter().any(|(_, command)| command.sentence().is_some())
         }

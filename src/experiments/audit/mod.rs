@@ -212,6 +212,7 @@ impl Audit {
         let schedule = Schedule::new(&scenario, &layout, duration, events_per_second);
         scenario.until = schedule.run_length();
         scenario.switches.retain(|switch| switch.at <= schedule.run_length());
+        scenario.script.retain(|line| line.at <= schedule.run_length());
 
         let estimated_events = schedule.estimated_events(events_per_second);
         if estimated_events > REPLAY_STEPS_MAX {

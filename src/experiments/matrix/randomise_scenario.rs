@@ -56,6 +56,9 @@ fn delay_faults(scenario: &mut Scenario, seed: u64) {
     for switch in &mut scenario.switches {
         switch.at = switch.at + delay;
     }
+    for line in &mut scenario.script {
+        line.at = line.at + delay;
+    }
     scenario.until = scenario.until + delay;
 }
 

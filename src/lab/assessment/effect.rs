@@ -1,7 +1,7 @@
 //! The immediate effect of each kind of fault.
 
 use crate::faults::{Change, Cut, Effect, FaultSpec};
-use crate::sim::script::Sentence;
+use crate::sim::script::{Interception, Sentence};
 use crate::sim::{Content, CrashDurability};
 
 /// What a fault does to the system's state once it acts. By itself, this says nothing about a run.
@@ -66,11 +66,13 @@ impl FaultEffect {
             F::Partition { kind: Cut::CannotSend, .. } => FaultEffect::LostOutbound,
             F::Partition { kind: Cut::CannotReceive, .. } => FaultEffect::LostInbound,
             F::Partition { .. } => FaultEffect::LostBothWays,
-            // A script's commands are encoded as faults. This one makes a timer fire early.
-            F::SlowLink { .. } if matches!(spec.script_step(), Some(Sentence::Fire { .. })) => {
-                FaultEffect::WrongClock
+            F::Scripted { sentence: Sentence::Intercept(Interception::Drop, _), .. } => {
+                FaultEffect::LostOutbound
             }
-            F::Slow { .. } | F::SlowLink { .. } => FaultEffect::DelayedMessages,
+            F::Scripted { sentence: Sentence::Fire { .. }, .. } => FaultEffect::WrongClock,
+            F::Slow { .. } | F::SlowLink { .. } | F::Scripted { .. } => {
+                FaultEffect::DelayedMessages
+            }
             F::ClockStep { .. } | F::ClockDrift { .. } => FaultEffect::WrongClock,
             F::SlowDisk { .. } | F::FrozenDisk { .. } => FaultEffect::PendingWrites,
             F::ForgetfulDisk { .. } | F::EarlyAnswer { .. } => FaultEffect::UnsyncedWrites,

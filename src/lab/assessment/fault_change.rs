@@ -2,7 +2,6 @@
 
 use super::{AssessedFault, FaultEffect};
 use crate::lab::{Fault, Session};
-use crate::sim::script::directive::NO_FAULT;
 use crate::sim::{FaultId, Input, Instant, Span, TimedInput};
 
 /// One key press may heal several faults, a microsecond apart. Repairs within this time count as
@@ -25,13 +24,13 @@ impl FaultChange {
             return None;
         }
         let inputs = session.past_inputs();
-        let last = inputs.iter().rposition(is_injection_or_repair)?;
+        let last = inputs.iter().rposition(|timed| timed.input.fault().is_some())?;
         let at = inputs[last].at;
 
         let faults = session.faults();
         let find_fault = |id| faults.iter().map(|(fault, _)| fault).find(|fault| fault.id == id);
 
-        if let Input::Inject(id, _) = inputs[last].input {
+        if let Some(id) = inputs[last].input.injected_fault() {
             return Some(FaultChange { fault: find_fault(id)?.clone(), at, is_repair: false });
         }
         let healed = faults_healed_at(&inputs[..=last], at).into_iter().filter_map(find_fault);
@@ -43,15 +42,6 @@ impl FaultChange {
     pub fn has_ended(&self, fault: &AssessedFault) -> bool {
         self.is_repair
             && fault.healed.is_some_and(|healed| self.at.since(healed) <= SAME_REPAIR_WITHIN)
-    }
-}
-
-fn is_injection_or_repair(timed: &TimedInput) -> bool {
-    match timed.input {
-        // A script line that is not a fault is encoded as an injection of `NO_FAULT`.
-        Input::Inject(id, _) => id != NO_FAULT,
-        Input::Heal(_) => true,
-        Input::Set { .. } => false,
     }
 }
 

@@ -30,6 +30,7 @@ use super::scenario::{Scenario, builtin, ids, read_scenario};
 use super::{Homework, RunCommand, Seek, Session};
 use crate::faults;
 use crate::lab::scenario::script;
+use crate::sim::script::Sentence;
 use crate::sim::{Instant, Span};
 
 /// The format version of a replay, unless it has a script or manual actions.
@@ -50,8 +51,7 @@ pub struct Replay {
     pub scenario: Source,
     pub seed: u64,
     /// The user's commands, with their times.
-    #[serde(default)]
-    #[serde(rename = "acts")]
+    #[serde(default, rename = "acts", deserialize_with = "read_commands")]
     pub commands: Vec<(Instant, RunCommand)>,
     /// The furthest point simulated, in steps from the start. It is greater than the `steps` field
     /// if the user rewound before saving.
@@ -68,6 +68,22 @@ pub struct Replay {
     /// The exercise that the run was made for, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub homework: Option<Homework>,
+}
+
+/// Reads the user's commands. Up to 0.8.0, a sentence was stored as a switch with a prefix:
+/// `Set(switch: "script:crash n1", on: true)`.
+fn read_commands<'de, D: serde::Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<(Instant, RunCommand)>, D::Error> {
+    let mut commands = Vec::<(Instant, RunCommand)>::deserialize(deserializer)?;
+    for (_, command) in &mut commands {
+        if let RunCommand::Set { switch, .. } = command
+            && let Some(text) = switch.strip_prefix("script:")
+        {
+            *command = RunCommand::Script(Sentence::read::<D::Error>(text)?);
+        }
+    }
+    Ok(commands)
 }
 
 /// How a replay stores its scenario.
@@ -339,8 +355,9 @@ impl Replay {
             }
             previous = *at;
 
-            if let Some(text) = command.sentence()
-                && let Err(error) = script::validate::read(scenario, text, is_custom_protocol)
+            if let Some(sentence) = command.sentence()
+                && let Err(error) =
+                    script::validate::read(scenario, &sentence.to_string(), is_custom_protocol)
             {
                 return Err(format!("{}; expected {}", error.message, error.expected));
             }

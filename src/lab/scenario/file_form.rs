@@ -1,9 +1,6 @@
 //! The serialized form of a scenario.
 //!
-//! It has a field `script`, whose lines `Scenario` stores among its `switches`.
-//!
-//! A *script* is a list of commands that control a run step by step. *Switches* are scheduled
-//! changes to feature toggles.
+//! Reading one drops the retired switches, and gives a scripted scenario its default network.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +10,7 @@ use super::{
     WorkloadSpec, default_duration, default_mechanisms, deserialize_node_count, retired_switches,
     slo,
 };
-use crate::lab::scenario::script;
+use crate::lab::scenario::script::PlannedLine;
 use crate::sim::Span;
 
 /// The latency of a scripted scenario that omits `network`. It is fixed, so that the script's
@@ -49,7 +46,7 @@ pub(super) struct Written {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     switches: Vec<PlannedSwitch>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    script: Vec<String>,
+    script: Vec<PlannedLine>,
     #[serde(default)]
     faults: Vec<PlannedFault>,
     #[serde(default)]
@@ -86,7 +83,6 @@ mod optional_network {
 impl From<Written> for Scenario {
     fn from(mut written: Written) -> Scenario {
         let retired_switches = retired_switches::take(&mut written.switches);
-        written.switches.extend(written.script.iter().map(|line| script::store(line)));
         let has_network = written.network.is_some();
         let mut scenario = Scenario {
             title: written.title,
@@ -102,6 +98,7 @@ impl From<Written> for Scenario {
             monitors: written.monitors,
             mechanisms: written.mechanisms,
             switches: written.switches,
+            script: written.script,
             retired_switches,
             faults: written.faults,
             expect: written.expect,
@@ -117,11 +114,9 @@ impl From<Written> for Scenario {
 }
 
 impl From<Scenario> for Written {
-    fn from(mut scenario: Scenario) -> Written {
-        let script = scenario.switches.iter().filter_map(script::written).collect();
-        scenario.switches.retain(|planned| script::Line::of(planned).is_none());
+    fn from(scenario: Scenario) -> Written {
         Written {
-            script,
+            script: scenario.script,
             title: scenario.title,
             cell: scenario.cell,
             protocol: scenario.protocol,

@@ -80,8 +80,9 @@ pub struct Scenario {
     /// The fault-tolerance mechanisms that are enabled. Any that are not listed are disabled.
     pub mechanisms: Vec<Mechanism>,
     /// Scheduled feature toggle changes: `[(at: "5s", switch: "retry", on: false)]`.
-    /// The lines of a `script` are stored here too, under reserved names.
     pub switches: Vec<PlannedSwitch>,
+    /// Lines that control the run step by step: `["n1 times out", "drop RequestVote n1 -> n2"]`.
+    pub script: Vec<script::PlannedLine>,
     /// The switches that the file named, but that no longer exist. They are never written back.
     #[doc(hidden)]
     pub retired_switches: Vec<retired_switches::RetiredSwitch>,
@@ -114,6 +115,7 @@ impl Scenario {
             monitors: Vec::new(),
             mechanisms: default_mechanisms(),
             switches: Vec::new(),
+            script: Vec::new(),
             retired_switches: Vec::new(),
             faults: Vec::new(),
             expect: Vec::new(),
@@ -345,7 +347,7 @@ pub struct PlannedSwitch {
     pub at: Span,
     /// Name of the switch, as listed by `faultlab mechanisms` and the lab. It may belong to the
     /// clients, the monitors, the nodes' queues or the protocol.
-    #[serde(deserialize_with = "crate::mechanisms::deserialize_plain_switch")]
+    #[serde(deserialize_with = "crate::mechanisms::deserialize_switch")]
     pub switch: String,
     /// `true` to turn the feature toggle on, or `false` to turn it off.
     pub on: bool,

@@ -80,7 +80,9 @@ pub(super) fn check(changed: &Scenario, text: &str) -> Result<(), OverrideError>
 /// error of an override has no file location to point at.
 fn culprit(scenario: &Scenario, problem: &Problem) -> Option<String> {
     match problem.path[..] {
-        [Field("script"), Item(index), ..] => Some(scenario.script().nth(index)?.title(index)),
+        [Field("script"), Item(index), ..] => {
+            Some(scenario.script_lines().nth(index)?.title(index))
+        }
         [Field("faults"), Item(index), ..] => {
             let id = &scenario.faults.get(index)?.id;
             Some(format!("the fault `{}`", id.strip_prefix(USER_FAULT_PREFIX).unwrap_or(id)))

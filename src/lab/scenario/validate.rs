@@ -426,9 +426,7 @@ fn invalid_fault_path(error: &InvalidFault) -> Vec<Step> {
 /// Validates the scenario's `switches` list. This builds the simulated world to learn the valid
 /// names, so the rest of the scenario must be validated first.
 fn check_switches(scenario: &Scenario) -> Checked {
-    // The lines of a script are stored among the switches, and are checked separately.
-    let switches: Vec<_> =
-        scenario.switches.iter().filter(|planned| script::Line::of(planned).is_none()).collect();
+    let switches = &scenario.switches;
     if switches.is_empty() {
         return Ok(());
     }

@@ -19,7 +19,6 @@ use crate::lab::simulation_driver::Driver;
 use crate::sim::kernel::director::Director;
 use crate::sim::names::Influence;
 use crate::sim::names::Register;
-use crate::sim::script::directive::ScriptLine;
 use crate::sim::{
     CausalParent, EventId, EventKind, FaultId, Input, Instant, Record, TraceLevel, TraceSink,
 };
@@ -83,12 +82,9 @@ const fn is_compared(record: &Record) -> bool {
 impl Activations {
     /// Forks a control if `run` is about to inject a fault.
     pub fn before_input(&mut self, run: &Driver, input: &Input) {
-        let Input::Inject(fault, _) = input else { return };
         // A script line gets no control. Lines wait for each other, so the script could not run
         // with one of them left out.
-        if ScriptLine::from_input(input).is_some() {
-            return;
-        }
+        let Input::Inject(fault, _) = input else { return };
         if self.controls.len() == CONTROLS_MAX {
             self.controls.pop_front();
         }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::faults::FaultSpec;
 use crate::lab::scenario::script::USER_FAULT_PREFIX;
 use crate::protocols::raft::NEXT_MEMBERS;
+use crate::sim::script::Sentence;
 use crate::sim::{FaultId, Instant, Span};
 
 /// A user command that changes a run.
@@ -30,6 +31,14 @@ pub enum RunCommand {
         /// Whether to turn the toggle on.
         on: bool,
     },
+    /// Carries out a line of the script language, such as `crash n1`, as manual mode does.
+    Script(Sentence),
+}
+
+impl RunCommand {
+    pub(crate) const fn sentence(&self) -> Option<&Sentence> {
+        if let RunCommand::Script(sentence) = self { Some(sentence) } else { None }
+    }
 }
 
 /// The source of a fault.

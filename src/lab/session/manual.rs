@@ -6,39 +6,23 @@
 //!   that timers fire only when a sentence says so.
 //! - An *input* is anything that is applied to the simulator from outside, such as a sentence or a
 //!   fault. The *journal* lists a branch's inputs, both applied and pending.
-//!
-//! `RunCommand` and `Scenario` have no field for sentences, so a sentence is stored as the name of
-//! a switch (an on/off setting), in the form `script:crash n1`.
 
 use std::collections::BTreeMap;
 
 use super::command::RunCommand;
 use super::scenario_variant::as_written;
-use super::{CommandInput, Session};
+use super::{CommandInput, NO_SWITCH, Session};
 use crate::lab::parse::Problem;
+use crate::lab::scenario::Scenario;
 use crate::lab::scenario::script::validate::{self, LINES_MAX};
-use crate::lab::scenario::script::{SEED_COMMENT, idle, moments};
+use crate::lab::scenario::script::{PlannedLine, SEED_COMMENT, idle, moments};
 use crate::lab::scenario::validate::{RUN_MAX, require};
-use crate::lab::scenario::{PlannedSwitch, Scenario};
 use crate::sim::kernel::director::{self, Clock, Director, Waiting};
-use crate::sim::script::directive::{self, NO_FAULT, ScriptLine};
+use crate::sim::script::ScriptLine;
 use crate::sim::script::{Naming, Sentence};
 use crate::sim::{
-    Address, FaultId, Instant, Span, TimedInput, TraceLevel, TraceSink, WorldSnapshot,
+    Address, FaultId, Input, Instant, Span, TimedInput, TraceLevel, TraceSink, WorldSnapshot,
 };
-
-impl RunCommand {
-    /// Wraps a sentence in a command.
-    pub(crate) fn say(sentence: &Sentence) -> RunCommand {
-        RunCommand::Set { switch: directive::encode(sentence), on: true }
-    }
-
-    /// Returns the text of the sentence, if this command wraps one.
-    pub(crate) fn sentence(&self) -> Option<&str> {
-        let RunCommand::Set { switch, .. } = self else { return None };
-        directive::decode(switch)
-    }
-}
 
 impl Scenario {
     /// Returns a title that stays true whatever a user does to the run, unlike "…, no faults".
@@ -75,7 +59,7 @@ impl Session {
         let mut toggle_counts = BTreeMap::new();
         for (_, command) in self.commands.iter().filter(|(at, _)| *at <= scene.now) {
             match command {
-                RunCommand::Set { switch, .. } if command.sentence().is_none() => {
+                RunCommand::Set { switch, .. } => {
                     *toggle_counts.entry(switch).or_insert(0) += 1;
                 }
                 _ => return false,
@@ -121,7 +105,7 @@ impl Session {
     /// Returns whether the branch's last sentence restarts the clock, and has been applied.
     fn has_resumed(&self) -> bool {
         for (index, timed) in self.journal().iter().enumerate().rev() {
-            if let Some(script_line) = ScriptLine::from_input(&timed.input) {
+            if let Some(script_line) = timed.input.script_line() {
                 return script_line.sentence == Sentence::StartClock
                     && index < self.past_inputs().len();
             }
@@ -191,8 +175,7 @@ impl Session {
         // Restart a clock that the user has stopped, and leave the run time to make progress.
         let now = Span(self.clock.0);
         if run.director().is_some_and(|director| director.is_manual) {
-            let resume = directive::encode(Sentence::StartClock);
-            scenario.switches.push(PlannedSwitch { at: Span(now.0 + 1), switch: resume, on: true });
+            scenario.script.push(PlannedLine::new(Span(now.0 + 1), &Sentence::StartClock));
         }
         scenario.until = scenario.until.max(now + scenario.bounds.progress_within).min(RUN_MAX);
 
@@ -209,7 +192,7 @@ impl Session {
     /// Returns the index of the next sentence's line. The user's sentences follow the script's.
     fn next_line(&self) -> usize {
         let user_sentences = self.commands.iter().filter_map(|(_, command)| command.sentence());
-        self.scenario.script().count() + user_sentences.count()
+        self.scenario.script.len() + user_sentences.count()
     }
 
     /// Parses a sentence that the user has typed, and tries it on a copy of the world. Fails if it
@@ -224,10 +207,10 @@ impl Session {
         let has_room = line + 1 < LINES_MAX || sentence == Sentence::StartClock;
         require(has_room, &[], "the script is full", format!("at most {LINES_MAX} lines"))?;
 
-        let script_line = ScriptLine { line, fault: NO_FAULT, sentence };
+        let script_line = ScriptLine { line, fault: None, sentence: sentence.clone() };
         let mut fork = self.world().fork();
         let mut sink = TraceSink::new(TraceLevel::Nothing);
-        fork.apply(fork.now() + Span(1), &script_line.to_input(Instant::ZERO), &mut sink);
+        fork.apply(fork.now() + Span(1), &Input::Script(script_line), &mut sink);
 
         if let Some(director) = Director::of(&*fork)
             && let Some((missed_line, miss)) = director.misses.last()
@@ -235,31 +218,30 @@ impl Session {
         {
             return Err(validate::describe(miss));
         }
-        Ok(script_line.sentence)
-    }
-
-    /// Returns the sentence of a command, if it is one and is valid in this run.
-    pub(super) fn valid_sentence(&self, command: &RunCommand) -> Option<Sentence> {
-        validate::read(&self.scenario, command.sentence()?, self.custom.is_some()).ok()
+        Ok(sentence)
     }
 
     /// Translates a sentence for the simulator, and registers the fault that it injects, if any.
-    pub(super) fn sentence_to_input(&mut self, sentence: Sentence, at: Instant) -> CommandInput {
+    pub(super) fn sentence_to_input(&mut self, sentence: &Sentence, at: Instant) -> CommandInput {
+        // A comparison repeats the user's commands in a run that may lack the sentence's node.
+        if validate::read(&self.scenario, &sentence.to_string(), self.custom.is_some()).is_err() {
+            return CommandInput { input: Input::Set { switch: NO_SWITCH, on: true }, fault: None };
+        }
+
         // The user's sentence acts at a given time. Unlike a script line without a time, it does
         // not wait for the messages in flight, so firing a timer can be a timing fault.
         let is_timed = true;
         let mut fault = None;
-        if let Some(spec) = self.scenario.fault_of(&sentence, is_timed) {
+        if let Some(spec) = self.scenario.fault_of(sentence, is_timed) {
             fault = Some(self.register_user_fault(spec, at));
         }
-        let script_line =
-            ScriptLine { line: self.next_line(), fault: fault.unwrap_or(NO_FAULT), sentence };
-        CommandInput { input: script_line.to_input(at), fault }
+        let script_line = ScriptLine { line: self.next_line(), fault, sentence: sentence.clone() };
+        CommandInput { input: script_line.into_input(at), fault }
     }
 
     /// Returns whether a sentence injects this fault.
     pub(crate) fn is_scripted(&self, fault: FaultId) -> bool {
         let Some(director) = self.director() else { return false };
-        director.begun.iter().any(|(script_line, _)| script_line.fault == fault)
+        director.begun.iter().any(|(script_line, _)| script_line.fault == Some(fault))
     }
 }

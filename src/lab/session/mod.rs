@@ -513,10 +513,8 @@ impl Session {
 
     /// Translates a command for the simulator, and registers the fault that it injects, if any.
     fn command_to_input(&mut self, command: &RunCommand, at: Instant) -> CommandInput {
-        if let Some(sentence) = self.valid_sentence(command) {
-            return self.sentence_to_input(sentence, at);
-        }
         match command {
+            RunCommand::Script(sentence) => self.sentence_to_input(sentence, at),
             RunCommand::Inject { fault, heal_after } => {
                 let plan = build_simulation::plan(&self.scenario, fault, *heal_after);
                 let id = self.register_user_fault(fault.clone(), at);
@@ -608,12 +606,15 @@ fn scenario_faults(scenario: &Scenario) -> BTreeMap<FaultId, Fault> {
         faults.insert(id, Fault { id, spec, origin, at: Instant(planned.at.0) });
     }
     for ScheduledLine { at, cue, fault } in scenario.cues() {
-        let Some(spec) = fault else { continue };
+        let Some((id, spec)) = cue.fault.zip(fault) else { continue };
         let origin = Origin::Scenario(format!("line-{}", cue.line + 1));
-        faults.insert(cue.fault, Fault { id: cue.fault, spec, origin, at });
+        faults.insert(id, Fault { id, spec, origin, at });
     }
     faults
 }
+
+/// The name of no switch. Setting it does nothing, but keeps one input for each command.
+const NO_SWITCH: &str = "";
 
 /// Looks up a switch (a runtime feature toggle) by name, and returns that name as a `&'static str`,
 /// or an empty string if the run has no such switch.
@@ -625,7 +626,7 @@ fn intern_switch_name(session: &Session, name: &str) -> &'static str {
     let switches = session.snapshot().switches;
     let Some((switch, _)) = switches.into_iter().find(|(switch, _)| *switch == name) else {
         log::warn!("this run has no switch `{name}`, so setting it has no effect");
-        return "";
+        return NO_SWITCH;
     };
     switch
 }

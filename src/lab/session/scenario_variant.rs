@@ -90,7 +90,7 @@ impl Change {
             Change::Nodes(nodes) => changed.nodes = *nodes,
             Change::Setting(text) => changed = with_settings(&changed, text).ok()?,
             // A script names the messages and timers of its own protocol.
-            Change::Algorithm(_) if scenario.script().next().is_some() => return None,
+            Change::Algorithm(_) if !scenario.script.is_empty() => return None,
             Change::Algorithm(name) => {
                 changed.protocol = (protocols::find(name)?.make)();
                 changed.switches.clear();
@@ -116,7 +116,8 @@ impl Change {
         if let Change::Algorithm(_) = self {
             // `apply` refuses to change the protocol of a scenario with a script. So remove the
             // script and the switches, change the protocol, and then add back what still applies.
-            let without_switches = Scenario { switches: Vec::new(), ..scenario.clone() };
+            let without_switches =
+                Scenario { switches: Vec::new(), script: Vec::new(), ..scenario.clone() };
             let changed = self.apply(&without_switches)?;
             let mut changed = port::adapt(scenario, changed, seed)?;
             carry_switches(scenario, &mut changed);

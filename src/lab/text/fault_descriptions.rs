@@ -28,6 +28,7 @@ pub use crate::lab::session::command::asked_for;
 use crate::lab::session::command::{Fault, FaultStatus};
 use crate::oracles::finding::format_exact;
 use crate::sim::injection::trigger::TriggerEvent;
+use crate::sim::script::{Interception, Sentence};
 use crate::sim::{Address, Content, CorruptionSite, CrashDurability, Domain, LieKind, Rate, Span};
 use crate::{faults, mechanisms};
 
@@ -213,8 +214,7 @@ pub(crate) fn fault_name(spec: &FaultSpec) -> String {
             | FaultSpec::ChannelOmission { .. }
             | FaultSpec::Partition { kind: Cut::Complete | Cut::Partial, .. }
     );
-    let is_scripted = spec.script_step().is_some();
-    if includes_class && !is_scripted {
+    if includes_class {
         return variant.to_owned();
     }
     format!("{}: {variant}", faults::class(spec).title())
@@ -316,6 +316,7 @@ fn effect(spec: &FaultSpec, subject: &Subject, targets: &[Address]) -> String {
         F::ClockDrift { ppm, .. } => {
             format!("the clock on {nodes} runs {}", if *ppm > 0 { "fast" } else { "slow" })
         }
+        F::Scripted { .. } => spec.scripted_effect().unwrap_or_default(),
         F::SlowLink { to, .. } => describe_links(subject, to, "is slow", "are slow"),
         F::SlowDisk { by, .. } => {
             format!("disk writes on {nodes} take {} longer", format_exact(*by))
@@ -459,7 +460,8 @@ pub fn loud(spec: &FaultSpec) -> &'static str {
         F::Slow { .. } => "SLOW",
         F::Pause { .. } => "PAUSED",
         F::ClockStep { .. } | F::ClockDrift { .. } => "CLOCK SKEW",
-        F::SlowLink { .. } if spec.script_step().is_some() => "TIMING",
+        F::Scripted { sentence: Sentence::Intercept(Interception::Drop, _), .. } => "OMISSION",
+        F::Scripted { .. } => "TIMING",
         F::SlowLink { .. } => "SLOW LINK",
         F::EarlyAnswer { .. } => "TOO EARLY",
         F::SlowDisk { .. } => "SLOW DISK",
@@ -496,7 +498,8 @@ pub const fn mark(spec: &FaultSpec) -> &'static str {
         F::Pause { .. } => "GC pause",
         F::ClockStep { .. } => "clock jump",
         F::ClockDrift { .. } => "clock drift",
-        F::SlowLink { .. } => "slow link",
+        F::Scripted { sentence: Sentence::Intercept(Interception::Drop, _), .. } => "lossy link",
+        F::SlowLink { .. } | F::Scripted { .. } => "slow link",
         F::EarlyAnswer { .. } => "early ack",
         F::SlowDisk { .. } => "slow disk",
         F::FrozenDisk { .. } => "disk stall",

@@ -122,12 +122,12 @@ fn try_manually(run: &mut Session, command: &Sentence) -> bool {
     if run.scenario().is_service_graph() {
         return false;
     }
-    run.apply(RunCommand::say(&Sentence::StopClock));
+    run.apply(RunCommand::Script(Sentence::StopClock));
     if run.try_sentence(&command.to_string()).is_err() {
         return false;
     }
-    run.apply(RunCommand::say(command));
-    run.apply(RunCommand::say(&Sentence::StartClock));
+    run.apply(RunCommand::Script(command.clone()));
+    run.apply(RunCommand::Script(Sentence::StartClock));
     true
 }
 

@@ -11,11 +11,11 @@ use super::format::{Beat, Choice};
 use super::{CourseLesson, markup};
 use crate::lab::parse::source_map::Step::Field;
 use crate::lab::{Problem, Report, read_ron};
+use crate::lessons::directive::Payload;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::format::{Choice as StepChoice, End, Lesson, LessonStep, Question, Say};
 use crate::lessons::glossary;
 use crate::sim::Span;
-use crate::sim::script::directive::Payload;
 
 /// Parses and validates a lesson. `name` is the file name that error messages show.
 pub(crate) fn read(name: &str, text: &str) -> Result<CourseLesson, Report> {

@@ -212,7 +212,7 @@ impl Run {
 
     /// Carries out a sentence of the script language.
     fn apply_sentence(&mut self, sentence: &Sentence) {
-        self.session.apply(RunCommand::say(sentence));
+        self.session.apply(RunCommand::Script(sentence.clone()));
     }
 
     fn clock(&self) -> Instant {

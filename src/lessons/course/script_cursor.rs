@@ -18,7 +18,7 @@ use super::script::Subject;
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Scenario, Session};
 use crate::sim::kernel::director::{Clock, Director, Waiting};
-use crate::sim::script::directive::ScriptLine;
+use crate::sim::script::ScriptLine;
 use crate::sim::script::{Naming, Sentence};
 use crate::sim::{Address, Input, Instant, Span};
 
@@ -82,10 +82,8 @@ fn step_with_cast(scenario: &Scenario) -> Step {
 }
 
 fn subject_of(input: &Input) -> Subject {
-    if let Some(cue) = ScriptLine::from_input(input) {
-        return Subject::Line(cue.sentence);
-    }
     match *input {
+        Input::Script(ref cue) => Subject::Line(cue.sentence.clone()),
         Input::Inject(fault, _) => Subject::Fault(fault),
         Input::Heal(fault) => Subject::Line(Sentence::Heal(fault)),
         Input::Set { switch, on } => Subject::Switch(switch, on),
@@ -96,7 +94,7 @@ fn subject_of(input: &Input) -> Subject {
 /// that is 1 µs away counts, because playback stops `just_before` each input.
 fn is_timed_line_due(session: &Session) -> bool {
     session.next_input().is_some_and(|next| {
-        ScriptLine::from_input(&next.input).is_some() && next.at.0 <= session.clock().0 + 1
+        next.input.script_line().is_some() && next.at.0 <= session.clock().0 + 1
     })
 }
 
@@ -105,7 +103,7 @@ fn is_untimed_line_over(session: &Session) -> bool {
 }
 
 fn is_delivery_next(session: &Session) -> bool {
-    let cue = session.next_input().and_then(|next| ScriptLine::from_input(&next.input));
+    let cue = session.next_input().and_then(|next| next.input.script_line());
     cue.is_some_and(|cue| matches!(cue.sentence, Sentence::Deliver(_)))
 }
 
@@ -273,7 +271,12 @@ impl Cursor {
     }
 
     pub fn caption(&self, cue: &ScriptLine) -> String {
-        self.session.scenario().script().nth(cue.line).map_or("", |line| line.caption).to_owned()
+        self.session
+            .scenario()
+            .script_lines()
+            .nth(cue.line)
+            .map_or("", |line| line.caption)
+            .to_owned()
     }
 
     /// Describes what the fault that an action injects or heals has done so far.
@@ -398,8 +401,7 @@ impl Cursor {
             let has_slide =
                 !matches!(subject, Subject::Line(Sentence::StopClock | Sentence::Settle));
             if has_slide {
-                let caption =
-                    ScriptLine::from_input(&next.input).map_or_default(|cue| self.caption(&cue));
+                let caption = next.input.script_line().map_or_default(|cue| self.caption(cue));
                 return Some(self.finish_action(subject, caption, Vec::new()));
             }
         }

@@ -257,7 +257,7 @@ pub enum Move {
     /// Turns a feature switch, such as `fencing`, on or off.
     Set {
         /// Name of the feature switch, such as `fencing`.
-        #[serde(deserialize_with = "crate::mechanisms::deserialize_plain_switch")]
+        #[serde(deserialize_with = "crate::mechanisms::deserialize_switch")]
         switch: String,
         /// Whether to turn the feature switch on or off.
         on: bool,

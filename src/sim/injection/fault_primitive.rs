@@ -21,6 +21,7 @@ use crate::sim::model::node_runtime_state::{CrashDurability, ProcessState};
 use crate::sim::protocol::service_events::Rejection;
 use crate::sim::protocol::signatures::LieKind;
 use crate::sim::rng::Identity;
+use crate::sim::script::ScriptLine;
 use crate::sim::time::{Instant, Rate, Span};
 
 /// Identifies a fault within a run, starting at 1.
@@ -467,6 +468,31 @@ pub enum Input {
         /// The new value of the setting.
         on: bool,
     },
+    /// Gives a line of a script to the director, which carries it out.
+    Script(ScriptLine),
+}
+
+impl Input {
+    /// Returns the fault that this input injects, if any.
+    pub(crate) const fn injected_fault(&self) -> Option<FaultId> {
+        match self {
+            Input::Inject(fault, _) => Some(*fault),
+            Input::Script(line) => line.fault,
+            Input::Heal(_) | Input::Set { .. } => None,
+        }
+    }
+
+    /// Returns the fault that this input injects or heals, if any.
+    pub(crate) const fn fault(&self) -> Option<FaultId> {
+        match self {
+            Input::Heal(fault) => Some(*fault),
+            _ => self.injected_fault(),
+        }
+    }
+
+    pub(crate) const fn script_line(&self) -> Option<&ScriptLine> {
+        if let Input::Script(line) = self { Some(line) } else { None }
+    }
 }
 
 /// An input with its virtual time. It is applied before any events at the same time.

@@ -48,7 +48,6 @@ use super::rng::{Identity, KeyedRng, mix};
 use super::state_views::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
 use super::time::{Instant, Span};
 use super::trace::{Causes, EventId, EventKind, TraceSink};
-use crate::sim::script::directive::ScriptLine;
 
 // An `Identity` is the key from which an event derives its random values. Nodes, clients and
 // monitors start from separate ranges of keys. The range of the nodes starts at 0.
@@ -425,12 +424,11 @@ impl Sim for Kernel {
         assert!(at >= self.now, "an input is applied at its instant");
         self.now = at;
         self.update_digest(at.0);
-        // A script line arrives encoded as an input, and goes to the director.
-        if let Some(line) = ScriptLine::from_input(input) {
-            self.direct(sink, |run| run.receive(line));
-            return self.search_if_due(sink);
-        }
         match input {
+            Input::Script(line) => {
+                self.direct(sink, |run| run.receive(line.clone()));
+                return self.search_if_due(sink);
+            }
             Input::Inject(fault, plan) => self.inject(*fault, plan, sink),
             Input::Heal(fault) => self.heal(*fault, sink),
             Input::Set { switch, on } => self.set_switch(switch, *on, sink),

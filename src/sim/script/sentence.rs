@@ -8,6 +8,8 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
 use super::spelling::{self, ARROW};
 use crate::sim::{Address, FaultId, MessageKind, MessageSummary, Span};
 
@@ -33,8 +35,8 @@ pub(crate) const FORMS: [&str; 17] = [
 ];
 
 /// One command of a script. `FORMS` shows how each is written.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Sentence {
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Sentence {
     Request {
         client: Address,
         writes: bool,
@@ -74,8 +76,8 @@ pub(crate) enum Sentence {
 }
 
 /// What happens to an intercepted message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Interception {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Interception {
     Drop,
     Hold,
     Duplicate,
@@ -83,8 +85,8 @@ pub(crate) enum Interception {
 
 /// Selects messages, as in `#2 RequestVote n1 -> *`. A sender or receiver of `None` matches any,
 /// and so does the name `*`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Pattern {
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Pattern {
     /// Selects only this match, counting from 1.
     pub rank: Option<u32>,
     pub name: String,
@@ -122,7 +124,7 @@ impl Naming {
 }
 
 impl Pattern {
-    pub fn matches(
+    pub(crate) fn matches(
         &self,
         from: Address,
         to: Address,
@@ -244,6 +246,26 @@ impl fmt::Display for Pattern {
         let to = format_endpoint(self.to);
         let rank = self.rank.map_or_default(|rank| format!("#{rank} "));
         write!(f, "{rank}{} {from} -> {to}", self.name)
+    }
+}
+
+impl Serialize for Sentence {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Sentence {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Sentence, D::Error> {
+        Sentence::read(&String::deserialize(deserializer)?)
+    }
+}
+
+impl Sentence {
+    /// Parses a stored sentence, with an error for its file's reader.
+    pub(crate) fn read<E: de::Error>(text: &str) -> Result<Sentence, E> {
+        let message = "this isn't a line of a script; expected one such as `crash n1`";
+        Sentence::parse(text).ok_or_else(|| E::custom(message))
     }
 }
 

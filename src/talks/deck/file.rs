@@ -22,9 +22,9 @@ use crate::lab::scenario::validate::{Checked, require};
 use crate::lab::{Problem, Report, read_ron};
 use crate::lessons::course::format::{Beat, Choice, Member, Step, Variant, View, first_seed};
 use crate::lessons::course::{CourseLesson, markup};
+use crate::lessons::directive::Payload;
 use crate::lessons::format::ScenarioRef;
 use crate::sim::Span;
-use crate::sim::script::directive::Payload;
 use crate::talks::from_replay_or_lesson::{caption_step, single_run};
 use crate::talks::{Answer, Question, Run, Talk, TalkPosition, TalkStep, validate};
 

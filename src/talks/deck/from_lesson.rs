@@ -9,8 +9,8 @@ use super::{Deck, Slide};
 use crate::lessons::course::format::{Beat, Member};
 use crate::lessons::course::player::Player;
 use crate::lessons::course::{CourseLesson, markup};
+use crate::lessons::directive::Payload;
 use crate::sim::Span;
-use crate::sim::script::directive::Payload;
 use crate::talks::from_replay_or_lesson::{caption_step, empty_talk, single_run};
 use crate::talks::{Answer, Question, Run, Talk, TalkStep};
 

@@ -8,10 +8,11 @@ use super::{ChainStage, Deck, Slide, Source};
 use crate::lab::assessment::Assessment;
 use crate::lab::{Names, Scenario, Session};
 use crate::lessons::course::script::{ScriptRun, Segment, Subject};
+use crate::lessons::directive;
 use crate::lessons::format::ScenarioRef;
 use crate::oracles::display_names;
 use crate::sim::Span;
-use crate::sim::script::{Interception, Pattern, Sentence, directive};
+use crate::sim::script::{Interception, Pattern, Sentence};
 use crate::talks::from_replay_or_lesson::{caption_step, empty_talk, single_run};
 use crate::talks::{Run, Talk, TalkStep};
 
@@ -28,7 +29,7 @@ pub(crate) fn of_script(scenario: Scenario, seed: u64) -> Talk {
         talk.steps.push(TalkStep { verdict: slide.headline, duration: SLIDE_TIME, ..step });
     }
     // An opening line that has only a caption cites the script's source.
-    if let Some(line) = scenario.script().next()
+    if let Some(line) = scenario.script_lines().next()
         && line.text.is_empty()
     {
         talk.sources.push(line.caption.to_owned());

@@ -7,7 +7,7 @@ use crate::lab::scenario::script::idle;
 use crate::lab::{Problem, Scenario};
 use crate::lessons::LessonProgress;
 use crate::lessons::course::player::Player;
-use crate::sim::script::directive;
+use crate::lessons::directive;
 use crate::talks::Talk;
 use crate::talks::format::Run;
 
@@ -24,7 +24,7 @@ impl IdleLine {
     /// Describes a problem that [`idle::find`] has returned.
     pub fn in_script(scenario: &Scenario, found: idle::IdleScriptLine) -> IdleLine {
         let idle::IdleScriptLine { index, problem } = found;
-        let text = scenario.script().nth(index).map_or("", |line| line.text);
+        let text = scenario.script_lines().nth(index).map_or("", |line| line.text);
         IdleLine { place: format!("line {} of the script, `{text}`", index + 1), problem }
     }
 }

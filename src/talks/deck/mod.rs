@@ -32,8 +32,8 @@ use crate::lessons::course::picture::Picture;
 use crate::lessons::course::player::Player;
 use crate::lessons::course::script::{ScriptRun, Segment};
 use crate::lessons::course::{self, CourseLesson};
+use crate::lessons::directive::{self, Payload};
 use crate::lessons::meter::Meter;
-use crate::sim::script::directive::{self, Payload};
 
 /// The headline above an open question, unless the previous slide's headline stays on screen.
 const PREDICT: &str = "PREDICT";

@@ -6,8 +6,8 @@
 
 use super::{of_lesson, of_script, read};
 use crate::lessons::course;
+use crate::lessons::directive::{self, Payload};
 use crate::lessons::format::ScenarioRef;
-use crate::sim::script::directive::{self, Payload};
 use crate::talks::Talk;
 
 /// Returns whether the talk is exactly what its directive generates. Any other directive is forged.

@@ -11,7 +11,8 @@ use super::state::State;
 use crate::lab::trace_queries::service_traffic::Flow;
 use crate::sim::Address;
 use crate::tui::app;
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::Arrow;
+use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::overview::service_graph;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
@@ -24,8 +25,8 @@ const DIAGRAM: Pane = Pane::Grid;
 pub(super) fn move_selection(state: &mut State, direction: Arrow) {
     let is_on_timeline = state.lab.as_ref().is_some_and(|lab| lab.focus == Pane::Timeline);
     match direction {
-        Arrow::Left if is_on_timeline => return app::update(state, Action::PreviousMilestone),
-        Arrow::Right if is_on_timeline => return app::update(state, Action::NextMilestone),
+        Arrow::Left if is_on_timeline => return app::perform(state, Command::PreviousMilestone),
+        Arrow::Right if is_on_timeline => return app::perform(state, Command::NextMilestone),
         Arrow::Left | Arrow::Right => {}
         Arrow::Up | Arrow::Down => {
             let rows = if direction == Arrow::Up { -1 } else { 1 };

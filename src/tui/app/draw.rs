@@ -27,7 +27,7 @@ use super::state::{Overlay, State};
 use crate::english;
 use crate::talks::deck::RenderedSlide;
 use crate::talks::homework_grading;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overlays::{explanation, help, palette, share_token};
 use crate::tui::overview::details::Details;
@@ -108,7 +108,7 @@ fn draw_front(
     let page = Rect { height: area.height - status_rows(state, area).min(1), ..area };
     match context.front {
         Front::Home => {
-            home::draw(&state.home, state.app().showcase.as_ref(), context, page, buf, drawn);
+            home::draw(&state.home, state.app.showcase.as_ref(), context, page, buf, drawn);
             draw_status(state, 0, area, buf, drawn);
         }
         Front::Board(_) => {
@@ -204,7 +204,7 @@ fn draw_homework(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Rect {
 
     let is_solved = homework_grading::is_solved(lab.session());
     let status = if is_solved {
-        format!("✓ SOLVED: {} hands it in.", context.keymap.key(Action::Share))
+        format!("✓ SOLVED: {} hands it in.", context.keymap.key(Command::Share))
     } else {
         format!("NOT SOLVED (up to {}).", english::count(homework.faults, "fault"))
     };
@@ -241,7 +241,7 @@ fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) 
     match overlay {
         Overlay::Board(_) | Overlay::Why => {}
         Overlay::Help(scroll) => {
-            help::draw(&state.context(), state.app().help.as_ref(), *scroll, area, buf);
+            help::draw(&state.context(), state.app.help.as_ref(), *scroll, area, buf);
         }
         Overlay::Palette(palette) => {
             *drawn = Drawn::default();

@@ -48,7 +48,7 @@ fn handle_on_screen(state: &mut State, key: Key) {
     // The demo cluster on the home screen (the showcase) runs only for a while. Keep it running
     // while the user navigates.
     let has_moved = state.open_screen != screen_before || state.home.selected != entry_before;
-    if has_moved && let Some(showcase) = &mut state.app_mut().showcase {
+    if has_moved && let Some(showcase) = &mut state.app.showcase {
         showcase.wake();
     }
 }
@@ -76,7 +76,7 @@ fn route(state: &mut State, key: Key) {
 fn opens_help_from_text_field(state: &State, key: Key) -> bool {
     state.has_text_input()
         && !matches!(key.code, Code::Char(_))
-        && state.keymap.command(Scope::Lab, key) == Some(Command::HELP)
+        && state.keymap.command(Scope::Lab, key) == Some(Command::Help)
 }
 
 /// Offers a key to the open lesson, unless an overlay covers it. Returns whether it was handled.
@@ -93,7 +93,7 @@ fn perform_binding(state: &mut State, key: Key) {
 
     // On a full-screen page, the quit key only closes the page, or the help over it.
     let is_on_page = matches!(state.front(), Front::Board(_));
-    if command == Command::QUIT && is_on_page {
+    if command == Command::Quit && is_on_page {
         match state.overlay.as_ref() {
             Some(Overlay::Help(_)) => state.close_overlay(),
             _ => controllers::open_full_screen_pages::go_back(state),
@@ -129,7 +129,7 @@ fn available_lab_command(state: &State, key: Key) -> Option<Command> {
 
 /// Tells the user that the key does nothing.
 pub(super) fn refuse(state: &mut State) {
-    let help = state.context().hints().name(Command::HELP);
+    let help = state.context().hints().name(Command::Help);
     state.show_toast(format!("That key does nothing. Press {help} for help."));
 }
 

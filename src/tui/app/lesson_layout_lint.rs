@@ -35,7 +35,7 @@ pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
 /// Returns `None` if the lesson is not valid.
 fn find_problems(name: &str, text: &str) -> Option<Vec<Problem>> {
     let lesson = read_lesson(name, text).ok()?;
-    let mut state = State::new(Start::Home, Options::default()).ok()?;
+    let mut state = State::new(Start::Home, Options::default());
     let Some(course_lesson) = lesson.course_lesson() else {
         return Some(check_exercise(&mut state, name, &lesson));
     };

@@ -53,7 +53,6 @@ use crate::tui::screen_context::front::Front;
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
 use crate::lab::Replay;
-use crate::tui::input::action::Action;
 
 /// Handles an input event. Returns whether the screen may need to be redrawn.
 pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
@@ -85,13 +84,8 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
     }
 }
 
-/// Performs an action, or shows why it is unavailable.
-pub fn update(state: &mut State, action: Action) {
-    perform(state, action.into());
-}
-
 /// Gives a command to whatever is in front. If that does not handle it, its definition applies.
-pub(crate) fn perform(state: &mut State, command: Command) {
+pub fn perform(state: &mut State, command: Command) {
     // Stepping back, opening the lab and opening the glossary differ from screen to screen.
     if command.is_contextual() {
         return controllers::common_keys::perform(state, command);
@@ -131,7 +125,7 @@ fn run_or_refuse(state: &mut State, command: Command) {
     // Pressing the heal key twice heals all faults.
     let mut is_second_heal = false;
     if let Some(lab) = &mut state.lab {
-        let is_heal = command == Action::Heal.into();
+        let is_heal = command == Command::Heal;
         is_second_heal = is_heal && lab.healed_just_now;
         lab.healed_just_now = is_heal;
     }
@@ -147,7 +141,7 @@ fn run_or_refuse(state: &mut State, command: Command) {
 
     match refusal {
         Some(reason) => state.show_toast(refusal_message(state, command, reason, is_second_heal)),
-        None if is_second_heal => Command::Action(Action::HealAll).run(state),
+        None if is_second_heal => Command::HealAll.run(state),
         None => command.run(state),
     }
 }
@@ -160,7 +154,7 @@ fn refusal_message(state: &State, command: Command, reason: &str, is_second_heal
     }
     // This run has no fix to try, but another run of the same slide often shows the defence. Say
     // how to open that run.
-    if command == Action::Remedy.into()
+    if command == Command::Remedy
         && let Some(offer) = controllers::talk_experiments::offer_of_next_run(state)
     {
         return format!("{reason} {offer}");
@@ -184,8 +178,8 @@ fn offer_to_screen(state: &mut State, command: Command) -> bool {
     }
 
     // A global command closes a dialog, unless it only opens something over it.
-    let is_dialog = state.app().top().is_some_and(Screen::is_dialog);
-    if is_dialog && !matches!(command, Command::HELP | Command::PALETTE) {
+    let is_dialog = state.app.top().is_some_and(Screen::is_dialog);
+    if is_dialog && !matches!(command, Command::Help | Command::Palette) {
         state.handle_requests(vec![Request::Close]);
     }
     false
@@ -193,11 +187,10 @@ fn offer_to_screen(state: &mut State, command: Command) -> bool {
 
 /// Offers a command to the incident that the open run shows. Returns whether it was handled.
 fn offer_to_incident(state: &mut State, command: Command) -> bool {
-    let Command::Action(action) = command else { return false };
     let size = state.screen_size();
     let Some(lab) = &mut state.lab else { return false };
-    match incident::handle_action(lab, &state.theme, size, action) {
-        incident::Handled::No => controllers::explanation_jumps::handle_jump_key(state, action),
+    match incident::handle_action(lab, &state.theme, size, command) {
+        incident::Handled::No => controllers::explanation_jumps::handle_jump_key(state, command),
         incident::Handled::Yes(message) => {
             if let Some(message) = message {
                 state.show_toast(message);
@@ -224,7 +217,7 @@ fn offer_to_share_dialog(state: &mut State, command: Command) -> bool {
         return true;
     }
     // These commands only close the dialog. Any other also has its usual effect.
-    matches!(command, Command::BACK | Command::OPEN | Command::Action(Action::Share))
+    matches!(command, Command::Back | Command::Open | Command::Share)
 }
 
 /// Returns whether the program should exit. If quitting would discard an unsaved run, asks for
@@ -234,12 +227,12 @@ pub fn ends(state: &mut State) -> bool {
         return state.quit;
     }
     let needs_confirmation =
-        state.is_presenting() || state.has_unsaved_run() || state.app().unsaved_work().is_some();
+        state.is_presenting() || state.has_unsaved_run() || state.app.unsaved_work().is_some();
     if needs_confirmation {
         state.quit = false;
-        unsaved::ask(state, Command::QUIT, |state| {
+        unsaved::ask(state, Command::Quit, |state| {
             controllers::navigate_talk::leave(state);
-            state.app_mut().has_agreed_to_quit = true;
+            state.app.has_agreed_to_quit = true;
             state.quit_at_once();
         });
     }
@@ -255,14 +248,14 @@ fn update_help(state: &mut State, scroll: usize, command: Command) {
         Command::DOWN => scroll + 1,
         Command::PAGE_UP => scroll.saturating_add_signed(-PAGE_ROWS),
         Command::PAGE_DOWN => scroll.saturating_add_signed(PAGE_ROWS),
-        Command::Action(Action::Beginning) => 0,
-        Command::Action(Action::Frontier) => scroll_max,
-        Command::Action(Action::Suspend) => return command.run(state),
-        Command::QUIT => {
+        Command::Beginning => 0,
+        Command::Frontier => scroll_max,
+        Command::Suspend => return command.run(state),
+        Command::Quit => {
             state.close_overlay();
             return perform(state, command);
         }
-        Command::PALETTE => {
+        Command::Palette => {
             state.close_overlay();
             // The palette may have been open beneath the help.
             if !matches!(state.overlay.as_ref(), Some(Overlay::Palette(_))) {
@@ -342,8 +335,8 @@ fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() ->
 
     controllers::navigate_talk::pause_if_reached(state);
     controllers::try_fix::open_wanted_fix(state);
-    if !state.overlay.is_some() && state.lab.as_deref().is_some_and(Lab::is_share_due) {
-        update(state, Action::Share);
+    if state.overlay.is_none() && state.lab.as_deref().is_some_and(Lab::is_share_due) {
+        perform(state, Command::Share);
     }
 }
 

@@ -1,6 +1,6 @@
 //! Draws the open prompt: a question, a text field or a list.
 //!
-//! `Prompt::Other` is the menu of comparisons, and `Prompt::Leave` asks before unsaved work is
+//! `Prompt::Comparison` is the menu of comparisons, and `Prompt::Leave` asks before unsaved work is
 //! lost.
 
 use std::borrow::Cow;
@@ -11,10 +11,9 @@ use tui_input::Input;
 
 use super::state::State;
 use crate::talks::audience_votes;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, SMALLER_LARGER};
 use crate::tui::lab::Lab;
-use crate::tui::lab::comparison_menu::unfinished_setting;
+use crate::tui::lab::comparison_menu::MenuRow;
 use crate::tui::overlays::fault_variant_menu;
 use crate::tui::overlays::modal_prompts::{Prompt, PromptList, PromptPurpose};
 use crate::tui::screen_context::Context;
@@ -35,7 +34,7 @@ pub(super) fn draw_prompt(
 ) {
     match prompt {
         Prompt::Variant(digit) => {
-            let selected = state.app().variant_index;
+            let selected = state.app.variant_index;
             fault_variant_menu::draw(&state.context(), *digit, selected, area, buf, drawn);
         }
         Prompt::Text { purpose, input, error } => {
@@ -43,7 +42,7 @@ pub(super) fn draw_prompt(
             drawn.cursor = Some(draw_typed_text(&state.theme, *purpose, input, area, buf));
         }
         Prompt::Leave(action) => draw_leave_prompt(state, *action, area, buf, drawn),
-        Prompt::Branch { .. } | Prompt::Other { .. } => {
+        Prompt::Branch { .. } | Prompt::Comparison { .. } => {
             draw_list_prompt(state, prompt, area, buf, drawn);
         }
     }
@@ -120,8 +119,7 @@ fn draw_list_prompt(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    let Some(PromptList { title, items, selected }) = prompt.list(&state.app().comparison_groups)
-    else {
+    let Some(PromptList { title, items, selected }) = prompt.list() else {
         return;
     };
     let note = comparison_note(&state.context(), prompt, selected).unwrap_or_default();
@@ -131,15 +129,15 @@ fn draw_list_prompt(
 
 /// Returns the note on the menu of comparisons, which names the keys that change a setting.
 fn comparison_note(context: &Context<'_>, prompt: &Prompt, selected: usize) -> Option<String> {
-    let Prompt::Other { items, .. } = prompt else { return None };
+    let Prompt::Comparison { items, .. } = prompt else { return None };
 
-    let needs_value = items.get(selected).and_then(unfinished_setting).is_some();
+    let needs_value = items.get(selected).and_then(MenuRow::number).is_some();
     let nudge_keys = SMALLER_LARGER.map(|command| context.hints().name(command)).join(" ");
     if needs_value && !nudge_keys.trim().is_empty() {
         return Some(format!(" {nudge_keys} make it smaller or larger, Enter asks for a value "));
     }
 
-    let search_key = context.hints().name(Command::PALETTE);
+    let search_key = context.hints().name(Command::Palette);
     if search_key.is_empty() {
         return None;
     }
@@ -148,7 +146,7 @@ fn comparison_note(context: &Context<'_>, prompt: &Prompt, selected: usize) -> O
 
 fn draw_leave_prompt(
     state: &State,
-    action: Action,
+    action: Command,
     area: Rect,
     buf: &mut Buffer,
     drawn: &mut Drawn,
@@ -172,18 +170,18 @@ struct LeaveQuestion {
 }
 
 /// Says what is at stake if `action` is carried out, and names the keys that answer.
-fn leave_question(state: &State, action: Action) -> LeaveQuestion {
-    let is_quit = action == Action::Quit;
+fn leave_question(state: &State, action: Command) -> LeaveQuestion {
+    let is_quit = action == Command::Quit;
     let agree_label = if is_quit { "quit" } else { "discard it and continue" };
     let agree = (state.keymap.key(action), agree_label.to_owned());
-    let save = (state.keymap.key(Action::Share), "save the run".to_owned());
+    let save = (state.keymap.key(Command::Share), "save the run".to_owned());
     let cancel = ("Esc".to_owned(), "cancel".to_owned());
 
     if is_quit && state.is_presenting() {
         return LeaveQuestion { text: "End the talk?", answers: vec![agree, save, cancel] };
     }
     // Only a case or a design would be lost, so there is no run to save.
-    if let Some(text) = state.app().unsaved_work()
+    if let Some(text) = state.app.unsaved_work()
         && !state.has_unsaved_run()
     {
         return LeaveQuestion { text, answers: vec![agree, cancel] };

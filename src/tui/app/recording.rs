@@ -18,7 +18,7 @@ use crate::lessons::course::markup::Phrase;
 use crate::sim::{Instant, Span};
 use crate::talks::deck::RenderedSlide;
 use crate::talks::{Phase, Talk, TalkPosition};
-use crate::tui::input::action::TalkAction;
+use crate::tui::input::command::TalkAction;
 use crate::tui::lab::Lab;
 use crate::tui::overview::side_by_side;
 use crate::tui::screen_context::with_run_view;

@@ -1,7 +1,4 @@
-//! The `App`: the stack of screens, and the other private state of the UI.
-//!
-//! `State` is a public struct whose fields are all public, so adding a field would break its users.
-//! The `App` is therefore stored in a private attachment of `State::keymap`. `State::app` reads it.
+//! The `App`: the stack of screens, and what the open overlays keep between frames.
 //!
 //! From back to front, the user sees the top screen of the stack, the open run if there is one, a
 //! dialog over that run, and the overlay. A screen keeps the run that it covers until it closes, so
@@ -21,7 +18,6 @@ use crate::lessons::meter::Meter;
 use crate::tui::exercise::GlossaryOverlay;
 use crate::tui::home::showcase::Showcase;
 use crate::tui::lab::Lab;
-use crate::tui::lab::comparison_menu::Group;
 use crate::tui::lab::setting_form::SettingForm;
 use crate::tui::overlays::help;
 use crate::tui::overlays::modal_prompts::Prompt;
@@ -54,8 +50,6 @@ pub(crate) struct App {
     pub(super) has_agreed_to_quit: bool,
     /// The selected item in the menu of fault variants.
     pub(super) variant_index: usize,
-    /// The heading of each row in the menu of comparisons.
-    pub(super) comparison_groups: Vec<Group>,
     /// The settings that the open search can change, or why there are none.
     pub(super) settings: Option<Result<SettingForm, &'static str>>,
     /// The settings that the user has typed into the search, for recall with the arrow keys.
@@ -108,39 +102,12 @@ impl App {
 }
 
 impl State {
-    /// Returns the `App`, or an empty one if `app_mut` has not created it yet.
-    pub(crate) fn app(&self) -> &App {
-        static EMPTY: App = App {
-            screens: Vec::new(),
-            overlays: Vec::new(),
-            pending: None,
-            showcase: None,
-            keep_theme: None,
-            keep_replay: None,
-            has_agreed_to_quit: false,
-            variant_index: 0,
-            comparison_groups: Vec::new(),
-            settings: None,
-            history: SettingHistory::EMPTY,
-            meter: None,
-            help: None,
-            places: None,
-            practice: Practice { cases: 0, briefs: Vec::new() },
-            short_path: LessonStatus::NotStarted,
-        };
-        self.keymap.attachment.get().unwrap_or(&EMPTY)
-    }
-
-    pub(crate) fn app_mut(&mut self) -> &mut App {
-        self.keymap.attachment.get_or_default()
-    }
-
     /// Returns the top screen of the stack, unless a run or the home screen hides it.
     pub(crate) fn screen(&self) -> Option<&dyn Screen> {
         if !self.is_in_lab() {
             return None;
         }
-        self.app().top().filter(|screen| screen.is_dialog() || self.lab.is_none())
+        self.app.top().filter(|screen| screen.is_dialog() || self.lab.is_none())
     }
 
     /// Shows `screen` in place of every open screen and run.
@@ -158,16 +125,15 @@ impl State {
     }
 
     pub(super) fn close_screens(&mut self) {
-        let app = self.app_mut();
-        app.screens.clear();
-        app.overlays.clear();
-        app.pending = None;
+        self.app.screens.clear();
+        self.app.overlays.clear();
+        self.app.pending = None;
     }
 
     /// Shows `screen` until it closes.
     pub(crate) fn push_screen(&mut self, screen: impl Screen) {
         let covered_run = if screen.is_dialog() { None } else { self.lab.take() };
-        self.app_mut().screens.push(Layer { screen: Box::new(screen), covered_run });
+        self.app.screens.push(Layer { screen: Box::new(screen), covered_run });
         self.open_screen = OpenScreen::Lab;
         self.overlay = None;
         self.after_run_changed();
@@ -175,11 +141,11 @@ impl State {
 
     /// Closes the top screen, and shows what it covered, or else the home screen.
     fn pop_screen(&mut self) {
-        let covered_run = self.app_mut().screens.pop().and_then(|layer| layer.covered_run);
+        let covered_run = self.app.screens.pop().and_then(|layer| layer.covered_run);
         if self.lab.is_none() {
             self.lab = covered_run;
         }
-        if self.lab.is_none() && self.app().top().is_none() {
+        if self.lab.is_none() && self.app.top().is_none() {
             self.open_screen = OpenScreen::Home;
         }
         self.after_run_changed();
@@ -196,9 +162,9 @@ impl State {
     /// and otherwise those that belong to the run before it.
     pub(super) fn make_way_for_run(&mut self) {
         if self.open_screen == OpenScreen::Home {
-            self.app_mut().screens.clear();
+            self.app.screens.clear();
         } else {
-            self.app_mut().screens.retain(|layer| !layer.belongs_to_run());
+            self.app.screens.retain(|layer| !layer.belongs_to_run());
         }
     }
 
@@ -209,9 +175,9 @@ impl State {
     ) -> Option<T> {
         self.screen()?;
         // The context borrows the stack, so take the screen off the stack while it changes.
-        let mut layer = self.app_mut().screens.pop()?;
+        let mut layer = self.app.screens.pop()?;
         let result = change(&mut *layer.screen, &self.context());
-        self.app_mut().screens.push(layer);
+        self.app.screens.push(layer);
         Some(result)
     }
 
@@ -263,10 +229,10 @@ impl State {
     /// Opens the help, the palette or the glossary. An open overlay returns when that closes.
     pub(super) fn cover(&mut self, overlay: Overlay) {
         if !self.is_covering() {
-            self.app_mut().overlays.clear();
+            self.app.overlays.clear();
         }
         if let Some(covered) = self.overlay.replace(overlay) {
-            self.app_mut().overlays.push(covered);
+            self.app.overlays.push(covered);
         }
     }
 
@@ -276,14 +242,14 @@ impl State {
 
     /// Closes the open overlay, and reopens the one that it covered, if any.
     pub(super) fn close_overlay(&mut self) {
-        self.app_mut().places = None;
-        self.app_mut().help = None;
-        self.overlay = if self.is_covering() { self.app_mut().overlays.pop() } else { None };
+        self.app.places = None;
+        self.app.help = None;
+        self.overlay = if self.is_covering() { self.app.overlays.pop() } else { None };
     }
 
     /// Returns the open overlay, looking past the help, the palette and the glossary.
     pub(crate) fn base_overlay(&self) -> Option<&Overlay> {
-        if self.is_covering() { self.app().overlays.first() } else { self.overlay.as_ref() }
+        if self.is_covering() { self.app.overlays.first() } else { self.overlay.as_ref() }
     }
 
     /// Returns whether the open overlay is one that can lie over another.

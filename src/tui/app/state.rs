@@ -9,14 +9,13 @@ use std::collections::VecDeque;
 use ratatui::layout::Rect;
 
 use super::small_window::Notice;
+use super::stack::App;
 use crate::lab::{Names, Reopened, Session};
 use crate::tui::app::controllers;
 use crate::tui::boards::{Board, Lattice, Remedies, Table};
 use crate::tui::home::Home;
 use crate::tui::home::showcase::Showcase;
 use crate::tui::home::user_lessons::UserLesson;
-use crate::tui::input::action::Action;
-use crate::tui::input::command::Command;
 use crate::tui::input::keymap::{Keymap, KeysError};
 use crate::tui::lab::Lab;
 use crate::tui::overlays::modal_prompts::Prompt;
@@ -66,6 +65,7 @@ pub struct Toast {
 pub struct State {
     /// Which screen is open.
     pub open_screen: OpenScreen,
+    pub(crate) app: App,
     /// The open run, if any. It is paused while the home screen is shown.
     pub lab: Option<Box<Lab>>,
     /// The talk being presented, if any.
@@ -122,10 +122,7 @@ impl State {
     /// Creates the state and opens `start`.
     ///
     /// Errors in the user's keymap are shown on screen, and its valid bindings still apply.
-    ///
-    /// # Errors
-    /// Never fails. The `Result` is kept for backward compatibility.
-    pub fn new(start: Start, options: Options) -> Result<State, KeysError> {
+    pub fn new(start: Start, options: Options) -> State {
         let mut keymap = Keymap::default();
         keymap.spells_arrows = options.ascii;
         let keymap_errors = match &options.keys {
@@ -136,6 +133,7 @@ impl State {
 
         let mut state = State {
             open_screen: OpenScreen::Home,
+            app: App::default(),
             lab: None,
             presenter: None,
             home: Home::default(),
@@ -162,7 +160,7 @@ impl State {
         controllers::load_user_lessons::read(&mut state);
         state.report_keymap_errors(&keymap_errors);
         state.open(start);
-        Ok(state)
+        state
     }
 
     /// Reports errors in the user's keymap: the first on screen, the rest in the log.
@@ -305,8 +303,8 @@ impl State {
         let names = self.scenario().map_or_default(Names::of);
         self.theme = self.theme.clone().with_names(names);
         self.drawn = Drawn::default();
-        self.app_mut().settings = None;
-        self.app_mut().places = None;
+        self.app.settings = None;
+        self.app.places = None;
     }
 
     /// Shows a toast and logs its text.
@@ -357,7 +355,7 @@ impl State {
     /// Returns whether the home screen's cluster is visible, and may move.
     pub(super) fn shows_showcase(&self) -> bool {
         let is_on_home_page = self.open_screen == OpenScreen::Home && !self.home.is_in_list();
-        is_on_home_page && !self.overlay.is_some() && !self.options.reduced_motion
+        is_on_home_page && self.overlay.is_none() && !self.options.reduced_motion
     }
 
     /// Returns whether anything on the screen advances without user input.
@@ -369,7 +367,7 @@ impl State {
     }
 
     fn is_showcase_playing(&self) -> bool {
-        self.shows_showcase() && self.app().showcase.as_ref().is_some_and(Showcase::is_playing)
+        self.shows_showcase() && self.app.showcase.as_ref().is_some_and(Showcase::is_playing)
     }
 
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is
@@ -386,7 +384,7 @@ impl State {
         };
         self.theme = theme.with_names(self.scenario().map_or_default(Names::of));
 
-        let Some(save_theme) = self.app().keep_theme else { return };
+        let Some(save_theme) = self.app.keep_theme else { return };
         // A talk's theme is chosen for the room and is not saved. A talk ignores the saved theme.
         if self.is_presenting() {
             self.show_toast(format!("Theme: {name}. To start a talk with it, add --theme {name}."));
@@ -424,20 +422,20 @@ impl State {
         Context {
             front: self.front(),
             stacked_screen_name: self
-                .app()
+                .app
                 .top()
                 .filter(|screen| !screen.is_dialog())
                 .map(Screen::name),
             is_in_home_list: self.home.is_in_list(),
-            practice: &self.app().practice,
-            short_path: self.app().short_path,
+            practice: &self.app.practice,
+            short_path: self.app.short_path,
             open_screen: self.open_screen,
             lab: self.lab.as_deref(),
             presenter: self.presenter.as_deref(),
             home_entries: self.home.listed.as_deref().unwrap_or_default(),
-            settings: self.app().settings.as_ref(),
-            has_earlier_settings: !self.app().history.is_empty(),
-            search_entries: self.app().places.as_deref(),
+            settings: self.app.settings.as_ref(),
+            has_earlier_settings: !self.app.history.is_empty(),
+            search_entries: self.app.places.as_deref(),
             toast: self.toast.as_ref().map(|toast| toast.text.as_str()),
             options: &self.options,
             keymap: &self.keymap,
@@ -467,11 +465,4 @@ fn resolve_theme(options: &Options, name: &str) -> Option<Theme> {
     let theme = Theme::named(name)?.with_ascii(options.ascii);
     let theme = if options.true_colour { theme } else { theme.with_few_colours() };
     Some(if options.no_colour { theme.without_colour() } else { theme })
-}
-
-impl Action {
-    /// Returns why the action is unavailable, or `None` if it is available.
-    pub fn unavailable(self, state: &State) -> Option<&'static str> {
-        Command::from(self).unavailable_reason(&state.context())
-    }
 }

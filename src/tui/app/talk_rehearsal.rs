@@ -148,7 +148,7 @@ pub enum KeyTiming {
 pub(super) fn open(talk: &Talk) -> State {
     let options = Options { theme: THEME.to_owned(), ..Options::default() };
     let start = Start::Talk(Box::new(Presenter::new("rehearsal".to_owned(), talk.clone())));
-    State::new(start, options).expect("no keymap is given that could be wrong")
+    State::new(start, options)
 }
 
 /// Presents a talk to its end and returns the screen captured at each pause. Calls `between` after

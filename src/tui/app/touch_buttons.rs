@@ -7,10 +7,10 @@ use super::state::{Overlay, State};
 use crate::lessons::{Input, Offer};
 use crate::tui::app::controllers;
 use crate::tui::home;
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::Arrow;
 use crate::tui::input::command::{Command, LEFT_RIGHT, Scope};
 use crate::tui::input::keymap::{Keymap, parse};
-use crate::tui::input::{Key, action};
+use crate::tui::input::{Key, fault_keys};
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::{LessonController, command_for};
 use crate::tui::overlays::modal_prompts::Prompt;
@@ -46,17 +46,17 @@ const SCROLL_BUTTONS: [(&str, &str); 2] = [("pageup", "scroll"), ("pagedown", "s
 /// The lab's commands that have a button even while the footer leaves them out.
 const LAB_BUTTONS: [(Command, &str); 12] = [
     (Command::LabExperiment, "experiment"),
-    (Command::Action(Action::Next), "step"),
-    (Command::Action(Action::Details), "details"),
+    (Command::Next, "step"),
+    (Command::Details, "details"),
     (Command::Manual, "manual"),
     (Command::Moment, "textbook"),
-    (Command::Action(Action::Taxonomy), "failure classes"),
-    (Command::Action(Action::Compare), "compare"),
+    (Command::Taxonomy, "failure classes"),
+    (Command::Compare, "compare"),
     (Command::ChangeProtocol, "protocol"),
-    (Command::Action(Action::Picture), "sequence diagram"),
-    (Command::Action(Action::NextMilestone), "milestone"),
-    (Command::Action(Action::Again), "restart"),
-    (Command::Action(Action::Share), "share"),
+    (Command::Picture, "sequence diagram"),
+    (Command::NextMilestone, "milestone"),
+    (Command::Again, "restart"),
+    (Command::Share, "share"),
 ];
 
 /// Returns an on-screen button for each key that the user can press on the current screen.
@@ -65,11 +65,11 @@ pub fn of(state: &State) -> Vec<Button> {
         None | Some(Overlay::Board(_)) => screen_buttons(state),
         Some(Overlay::Help(_) | Overlay::Glossary(_)) => fixed_buttons(&SCROLL_BUTTONS),
         Some(Overlay::Why) => vec![
-            action_button(state, Action::Move(Arrow::Up), "up"),
-            action_button(state, Action::Move(Arrow::Down), "down"),
-            action_button(state, Action::NextPane, "page"),
-            action_button(state, Action::Details, "counts"),
-            action_button(state, Action::Remedy, "fix"),
+            action_button(state, Command::Move(Arrow::Up), "up"),
+            action_button(state, Command::Move(Arrow::Down), "down"),
+            action_button(state, Command::NextPane, "page"),
+            action_button(state, Command::Details, "counts"),
+            action_button(state, Command::Remedy, "fix"),
         ],
         Some(Overlay::Share(_)) => Vec::new(),
         Some(Overlay::Palette(_)) => fixed_buttons(&LIST_BUTTONS),
@@ -90,19 +90,19 @@ fn fixed_buttons(keys: &[(&str, &str)]) -> Vec<Button> {
     keys.iter().map(|(key, label)| Button::new(*key, *label)).collect()
 }
 
-fn action_button(state: &State, action: Action, label: &str) -> Button {
+fn action_button(state: &State, action: Command, label: &str) -> Button {
     Button::new(state.keymap.key(action), label)
 }
 
 fn prompt_buttons(state: &State, prompt: &Prompt) -> Vec<Button> {
     match prompt {
-        Prompt::Branch { .. } | Prompt::Other { .. } => fixed_buttons(&LIST_BUTTONS),
+        Prompt::Branch { .. } | Prompt::Comparison { .. } => fixed_buttons(&LIST_BUTTONS),
         Prompt::Text { .. } => vec![Button::new("enter", "confirm")],
         Prompt::Leave(action) => vec![
             action_button(state, *action, "confirm"),
-            action_button(state, Action::Share, "save"),
+            action_button(state, Command::Share, "save"),
         ],
-        Prompt::Variant(digit) => action::menu_variants(*digit, state.scenario())
+        Prompt::Variant(digit) => fault_keys::menu_variants(*digit, state.scenario())
             .map(|(_, variant)| Button::new(variant.letter, variant.title()))
             .collect(),
     }
@@ -122,12 +122,12 @@ fn offered_buttons(context: &Context<'_>, offers: &[screen::Offer]) -> Vec<Butto
 
 /// Returns the title of the failure class that a command injects, if it injects one.
 fn class_title(context: &Context<'_>, command: Command) -> Option<&'static str> {
-    let Command::Action(Action::Class(digit)) = command else { return None };
+    let Command::Class(digit) = command else { return None };
     // In a lesson, a digit is the number of a choice.
     if context.front.scope() == Scope::Course {
         return None;
     }
-    Some(action::classes(digit).next()?.title())
+    Some(fault_keys::classes(digit).next()?.title())
 }
 
 /// Returns buttons for the keys of the screen in front, and then for the common ones.
@@ -205,10 +205,11 @@ fn run_buttons(state: &State, lab: &Lab) -> Vec<Button> {
 
 /// Lists the failure classes that can be injected now, with their keys.
 fn injectable_classes(state: &State) -> impl Iterator<Item = Button> {
-    let digits = ('1'..='9').filter(|digit| Action::Class(*digit).unavailable(state).is_none());
+    let digits = ('1'..='9')
+        .filter(|digit| Command::Class(*digit).unavailable_reason(&state.context()).is_none());
     digits.filter_map(|digit| {
-        let class = action::classes(digit).next()?;
-        Some(action_button(state, Action::Class(digit), class.title()))
+        let class = fault_keys::classes(digit).next()?;
+        Some(action_button(state, Command::Class(digit), class.title()))
     })
 }
 
@@ -240,7 +241,7 @@ mod tests {
     #[test]
     #[ignore = "slow"]
     fn every_key_that_is_shown_has_a_button_and_every_button_is_a_key() {
-        let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+        let mut state = State::new(Start::Home, Options::default());
         for key in ["", "enter", "8", "esc", "t", "T", "esc", "?", "esc", ":", "esc"] {
             if let Some(key) = Button::parse_key(key) {
                 app::input(&mut state, key);
@@ -260,7 +261,7 @@ mod tests {
     #[test]
     fn a_lesson_is_answered_by_buttons() {
         let first = Start::Lesson("fault-error-failure".to_owned());
-        let mut state = State::new(first, Options::default()).expect("the standard keys");
+        let mut state = State::new(first, Options::default());
         for _ in 0..10 {
             let buttons = of(&state);
             if buttons.iter().any(|button| button.key == "2" && button.label == "choose") {

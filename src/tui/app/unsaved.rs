@@ -8,7 +8,6 @@ use std::fmt;
 
 use super::state::{OpenScreen, State};
 use crate::lab::Replay;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key};
 use crate::tui::lab::Lab;
@@ -16,15 +15,11 @@ use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::screen_context::screen::{Request, Screen};
 
 /// What happens if the user agrees to discard the run.
-pub(super) struct Pending {
-    /// Repeating this command also agrees.
-    command: Command,
-    then: Box<dyn FnOnce(&mut State) + Send + Sync>,
-}
+pub(super) struct Pending(Box<dyn FnOnce(&mut State) + Send + Sync>);
 
 impl fmt::Debug for Pending {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Pending").field("command", &self.command).finish_non_exhaustive()
+        f.debug_struct("Pending").finish_non_exhaustive()
     }
 }
 
@@ -37,7 +32,7 @@ impl State {
     /// Records the homework that would be lost if the program ended now, unless the user has agreed
     /// to that.
     pub fn unsaved_homework(&self) -> Vec<Replay> {
-        if self.app().has_agreed_to_quit {
+        if self.app.has_agreed_to_quit {
             return Vec::new();
         }
         self.lab.as_deref().map_or_default(Lab::unsaved_homework)
@@ -45,7 +40,7 @@ impl State {
 
     /// Calls `then`, which closes or replaces the open run. If that is not saved, asks first.
     pub fn discard_run(&mut self, then: impl FnOnce(&mut State) + Send + Sync + 'static) {
-        self.discard_run_for(Command::OPEN, then);
+        self.discard_run_for(Command::Open, then);
     }
 
     /// Like `discard_run`, for something that closes every screen too.
@@ -53,8 +48,8 @@ impl State {
         &mut self,
         then: impl FnOnce(&mut State) + Send + Sync + 'static,
     ) {
-        if self.app().unsaved_work().is_some() {
-            ask(self, Command::OPEN, then);
+        if self.app.unsaved_work().is_some() {
+            ask(self, Command::Open, then);
         } else {
             self.discard_run(then);
         }
@@ -68,7 +63,7 @@ impl State {
     ) {
         // Anything that is opened from the home screen replaces the stack of screens too.
         let loses_screen =
-            self.open_screen == OpenScreen::Home && self.app().unsaved_work().is_some();
+            self.open_screen == OpenScreen::Home && self.app.unsaved_work().is_some();
         if self.has_unsaved_run() || loses_screen { ask(self, command, then) } else { then(self) }
     }
 }
@@ -79,32 +74,24 @@ pub(super) fn ask(
     command: Command,
     then: impl FnOnce(&mut State) + Send + Sync + 'static,
 ) {
-    state.app_mut().pending = Some(Pending { command, then: Box::new(then) });
-    // The public `Prompt::Leave` can hold only an `Action`. If the command has none, the prompt
-    // names the key of `Open`, which always confirms.
-    let action = command.as_released().unwrap_or(Action::Open);
-    state.ask(Prompt::Leave(action));
+    state.app.pending = Some(Pending(Box::new(then)));
+    state.ask(Prompt::Leave(command));
 }
 
-/// Takes a key as the answer to the open question about `action`.
-pub(super) fn answer(state: &mut State, action: Action, key: Key) {
-    let pending = state.app_mut().pending.take();
+/// Takes a key as the answer to the open question. Repeating the command `asked_about` agrees.
+pub(super) fn answer(state: &mut State, asked_about: Command, key: Key) {
+    let pending = state.app.pending.take();
     let command = state.keymap.dialog_command(Scope::Lab, key);
     state.overlay = None;
 
-    let asked_about = pending.as_ref().map_or(action.into(), |pending| pending.command);
     let agrees = command == Some(asked_about)
-        || command == Some(Command::OPEN)
+        || command == Some(Command::Open)
         || key.code == Code::Char('y');
-    if agrees {
-        match pending {
-            Some(pending) => (pending.then)(state),
-            // A user of the library has opened the prompt directly.
-            None => super::update(state, action),
-        }
-    } else if command == Some(Action::Share.into()) && state.lab.is_some() {
+    if agrees && let Some(Pending(then)) = pending {
+        then(state);
+    } else if command == Some(Command::Share) && state.lab.is_some() {
         show_unsaved_run(state);
-        super::update(state, Action::Share);
+        super::perform(state, Command::Share);
     }
 }
 

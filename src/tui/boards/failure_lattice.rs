@@ -15,7 +15,7 @@ use crate::experiments::Trials;
 use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
 use crate::lab::Replay;
 use crate::tui::background::Background;
-use crate::tui::input::action::Arrow;
+use crate::tui::input::command::Arrow;
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{Prose, split_top};

@@ -19,7 +19,7 @@ use crate::experiments::mechanism_effects::{
 };
 use crate::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
 use crate::mechanisms;
-use crate::tui::input::action::Arrow;
+use crate::tui::input::command::Arrow;
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::theme::{StyleRole, Theme};

@@ -31,7 +31,7 @@ use super::screen_context::startup_options::Start;
 use super::widgets::paragraphs::split_top;
 use super::widgets::styled_row::Row;
 use super::widgets::theme::{StyleRole, Theme};
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::Arrow;
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 
@@ -90,11 +90,11 @@ impl Board {
             // Switch between the results for one fault and those for more than a protocol is
             // designed for.
             (Board::Table(table), Command::SwitchStrength) => table.switch_strength(),
-            (_, Command::Action(Action::Move(direction))) => {
+            (_, Command::Move(direction)) => {
                 self.move_selection(direction, switch_count);
             }
-            (_, Command::BACK) => return Some(BoardRequest::Close),
-            (_, Command::OPEN | Command::Action(Action::Run)) => return Some(self.open()),
+            (_, Command::Back) => return Some(BoardRequest::Close),
+            (_, Command::Open | Command::Run) => return Some(self.open()),
             _ => return None,
         }
         Some(BoardRequest::Nothing)
@@ -160,8 +160,8 @@ impl Commands for Board {
             _ => "Opens the run behind the selected result.",
         };
         let mut offers = vec![
-            Offer::new(&[Command::OPEN], self.enter(), open_help),
-            Offer::new(&[Command::BACK], "leave", "Closes this page."),
+            Offer::new(&[Command::Open], self.enter(), open_help),
+            Offer::new(&[Command::Back], "leave", "Closes this page."),
         ];
         match self {
             Board::Taxonomy(taxonomy) => offers.extend(taxonomy.offers()),
@@ -208,10 +208,10 @@ fn draw_tabs(
         return area;
     }
     let tabs = [
-        (Action::Taxonomy, "failure classes", matches!(board, Board::Taxonomy(_))),
-        (Action::Table, "tolerance", matches!(board, Board::Table(_))),
-        (Action::Remedies, "mechanism effects", matches!(board, Board::Remedies(_))),
-        (Action::Lattice, "lattice", matches!(board, Board::Lattice(_))),
+        (Command::Taxonomy, "failure classes", matches!(board, Board::Taxonomy(_))),
+        (Command::Table, "tolerance", matches!(board, Board::Table(_))),
+        (Command::Remedies, "mechanism effects", matches!(board, Board::Remedies(_))),
+        (Command::Lattice, "lattice", matches!(board, Board::Lattice(_))),
     ];
     let mut row = Row::new(context.theme);
     for (action, name, is_open) in tabs {
@@ -267,9 +267,9 @@ mod tests {
     #[test]
     #[ignore = "slow"]
     fn reopened_board_keeps_its_state() {
-        let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
-        for board in [Action::Table, Action::Lattice] {
-            app::update(&mut state, board);
+        let mut state = State::new(Start::Home, Options::default());
+        for board in [Command::Table, Command::Lattice] {
+            app::perform(&mut state, board);
             let fresh = drawn(&state);
             tick(&mut state, &mut || true);
             app::input(&mut state, Code::Right);
@@ -277,24 +277,24 @@ mod tests {
             let left = drawn(&state);
             assert_ne!(left, fresh);
             app::input(&mut state, Code::Esc);
-            app::update(&mut state, board);
+            app::perform(&mut state, board);
             assert_eq!(drawn(&state), left, "{board:?}");
             app::input(&mut state, Code::Esc);
         }
-        app::update(&mut state, Action::Table);
+        app::perform(&mut state, Command::Table);
         let left = drawn(&state);
         app::input(&mut state, Code::Enter);
         assert!(state.overlay.is_none(), "the run of a cell is open");
-        app::update(&mut state, Action::Table);
+        app::perform(&mut state, Command::Table);
         assert_eq!(drawn(&state), left);
     }
 
     #[test]
     fn the_footer_says_what_enter_does() {
-        let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+        let mut state = State::new(Start::Home, Options::default());
         state.open_first_run();
-        for (board, does) in [(Action::Switches, "toggle"), (Action::Table, "open the run")] {
-            app::update(&mut state, board);
+        for (board, does) in [(Command::Switches, "toggle"), (Command::Table, "open the run")] {
+            app::perform(&mut state, board);
             assert!(frame::footer(&state).contains(&("Enter".to_owned(), does)));
             app::input(&mut state, Code::Esc);
         }

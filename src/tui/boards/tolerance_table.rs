@@ -11,7 +11,7 @@ use ratatui::layout::Rect;
 use super::scrolling_table::Grid;
 use super::{Board, tolerance_cells};
 use crate::experiments::tolerance::{Cell, Strength, classes, protocols, row};
-use crate::tui::input::action::Arrow;
+use crate::tui::input::command::Arrow;
 use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 

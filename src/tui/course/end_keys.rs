@@ -1,6 +1,6 @@
 //! What the keys do on the last page of a lesson.
 //!
-//! Two keys leave the page: `Command::OPEN` (Enter) and `Command::Skip`. `exits` decides where each
+//! Two keys leave the page: `Command::Open` (Enter) and `Command::Skip`. `exits` decides where each
 //! leads. The others open related material, such as an exercise or a real outage.
 
 use super::LessonScreen;
@@ -76,7 +76,7 @@ impl LessonScreen {
         context: &Context<'_>,
     ) -> Option<Vec<Request>> {
         let requests = match command {
-            Command::OPEN => self.go_to(self.exits().on_open),
+            Command::Open => self.go_to(self.exits().on_open),
             Command::Skip => self.go_to(self.exits().on_skip),
             Command::RestartStep => {
                 self.restart();
@@ -138,7 +138,7 @@ impl LessonScreen {
         let lesson = &self.player.lesson;
         let Exits { on_open, on_skip } = self.exits();
 
-        let mut offers = vec![self.exit_offer(Command::OPEN, on_open)];
+        let mut offers = vec![self.exit_offer(Command::Open, on_open)];
         if on_skip != on_open {
             offers.push(self.exit_offer(Command::Skip, on_skip));
         }

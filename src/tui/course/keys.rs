@@ -4,13 +4,12 @@
 //! keys to show as hints. A *beat* is one page of the lesson.
 
 use super::{LEAD_US, LessonScreen};
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{CLASSES, Command, Scope};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, say};
 
-const REPLAY: Command = Command::Action(Action::Run);
+const REPLAY: Command = Command::Run;
 
 /// Returns 0 for the key `1`, 1 for the key `2`, and so on. The keymap reports the number keys as
 /// `CLASSES`, because in the lab they select a failure class.
@@ -93,7 +92,7 @@ impl LessonScreen {
         if let Some(sample) = self.lesson().turn().picture().sample() {
             lab.show_sample(sample);
         }
-        let hint = format!("{} returns to the lesson.", context.hints().name(Command::BACK));
+        let hint = format!("{} returns to the lesson.", context.hints().name(Command::Back));
         vec![Request::Run(Box::new(lab)), Request::Notify(hint)]
     }
 
@@ -115,7 +114,7 @@ impl LessonScreen {
         context: &Context<'_>,
     ) -> Option<Vec<Request>> {
         match command {
-            Command::BACK => Some(vec![Request::Close]),
+            Command::Back => Some(vec![Request::Close]),
             Command::Glossary => Some(vec![Request::Glossary(self.player.text().plain())]),
             Command::StepBack => Some(self.go_back()),
             Command::OpenLab => Some(self.open_lab(context)),
@@ -126,7 +125,7 @@ impl LessonScreen {
 
     fn perform_on_beat(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         match command {
-            Command::OPEN => Some(self.advance(context)),
+            Command::Open => Some(self.advance(context)),
             REPLAY => {
                 // Skip two thirds of the pause that begins the animation.
                 self.start_animation(LEAD_US * 2 / 3);
@@ -164,7 +163,7 @@ impl LessonScreen {
         let mut offers = Vec::new();
         if player.may_go_on() {
             let label = if self.selected.is_some() { "try it" } else { "next" };
-            offers.push(Offer::new(&[Command::OPEN], label, "Finishes the motion, or goes on."));
+            offers.push(Offer::new(&[Command::Open], label, "Finishes the motion, or goes on."));
         }
         if player.accepts_choice() {
             let number_keys = &CLASSES[..player.beat().choices().len()];
@@ -195,7 +194,7 @@ impl Commands for LessonScreen {
         let mut offers =
             if self.player.is_over { self.end_page_offers() } else { self.beat_offers() };
         let description = "Leaves the lesson. Your place is saved.";
-        offers.push(Offer::new(&[Command::BACK], "leave", description));
+        offers.push(Offer::new(&[Command::Back], "leave", description));
         offers
     }
 }

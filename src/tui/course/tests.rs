@@ -17,11 +17,11 @@ use crate::tui::widgets::theme::Theme;
 use crate::tui::{Options, Start, State, app};
 
 fn begin(name: &str) -> State {
-    State::new(Start::Lesson(name.into()), Options::default()).expect("the standard keys")
+    State::new(Start::Lesson(name.into()), Options::default())
 }
 
 fn lesson(state: &State) -> &LessonScreen {
-    state.app().top_as().expect("a lesson is open")
+    state.app.top_as().expect("a lesson is open")
 }
 
 fn draw(state: &mut State, size @ (width, height): (u16, u16)) -> Buffer {

@@ -10,7 +10,6 @@
 use super::{Challenge, Designer, Page, pages};
 use crate::design::attempt::Attempt;
 use crate::oncall::Class;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, Scope, UP_DOWN};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
@@ -18,7 +17,7 @@ use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
 /// The command that switches between the form and the results, if they are not side by side.
-pub(super) const SWITCH: Command = Command::Action(Action::NextPane);
+pub(super) const SWITCH: Command = Command::NextPane;
 
 impl Designer {
     pub(super) fn perform(
@@ -49,8 +48,8 @@ impl Designer {
 
     fn perform_in_list(&mut self, command: Command) -> Option<Vec<Request>> {
         match command {
-            Command::BACK => return Some(vec![Request::Home]),
-            Command::OPEN => self.is_open = true,
+            Command::Back => return Some(vec![Request::Home]),
+            Command::Open => self.is_open = true,
             Command::UP => self.selected = self.selected.saturating_sub(1),
             Command::DOWN => self.selected = (self.selected + 1).min(self.challenges.len() - 1),
             _ => return None,
@@ -68,10 +67,10 @@ impl Designer {
         let shows_form = challenge.shows_form(context);
         match command {
             // On a narrow screen the results are a page of their own, so go back to the form first.
-            Command::BACK if challenge.page == Page::Results && !is_wide(context) => {
+            Command::Back if challenge.page == Page::Results && !is_wide(context) => {
                 challenge.page = Page::Form;
             }
-            Command::BACK => self.is_open = false,
+            Command::Back => self.is_open = false,
             Command::NextBrief if challenge.has_passed => {
                 if is_last_brief {
                     self.is_open = false;
@@ -91,7 +90,7 @@ impl Designer {
     fn open_in_lab(&self, context: &Context<'_>) -> Option<Vec<Request>> {
         let (session, name) = self.defeating_run()?;
         let session = Box::new(session.clone());
-        let back = context.hints().name(Command::BACK);
+        let back = context.hints().name(Command::Back);
         let notice = format!("The run at the moment of the defeat. {back} returns to your design.");
         Some(vec![Request::Open(Start::Replay { session, name }), Request::Notify(notice)])
     }
@@ -112,7 +111,7 @@ impl Commands for Designer {
         let mut offers = challenge.page_offers(context);
         // Enter cannot check the answer until the learner has chosen a failure class.
         if challenge.classes.is_empty() {
-            offers.retain(|offer| offer.commands != [Command::OPEN]);
+            offers.retain(|offer| offer.commands != [Command::Open]);
         }
         if challenge.is_on_question() {
             return offers;
@@ -135,7 +134,7 @@ impl Commands for Designer {
 }
 
 fn enter_offer(label: &'static str, description: &'static str) -> Offer {
-    Offer::new(&[Command::OPEN], label, description)
+    Offer::new(&[Command::Open], label, description)
 }
 
 /// Returns whether the form and the results are side by side.
@@ -174,15 +173,15 @@ impl Challenge {
     /// classes to its answer, the form and the results.
     fn perform(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         match (self.page, command) {
-            (Page::Question, Command::Action(Action::Class(digit))) => self.toggle_class(digit),
-            (Page::Question, Command::OPEN) if self.classes.is_empty() => {
+            (Page::Question, Command::Class(digit)) => self.toggle_class(digit),
+            (Page::Question, Command::Open) if self.classes.is_empty() => {
                 let keys = context.hints().hint(&CLASSES);
                 return Some(say(format!(
                     "First choose at least one class, with the keys {keys}."
                 )));
             }
-            (Page::Question, Command::OPEN) => self.page = Page::Answer,
-            (Page::Answer, Command::OPEN) => self.page = Page::Form,
+            (Page::Question, Command::Open) => self.page = Page::Answer,
+            (Page::Answer, Command::Open) => self.page = Page::Form,
             (Page::Answer, Command::StepBack) => self.page = Page::Question,
             (Page::Question | Page::Answer, _) => return None,
 
@@ -191,7 +190,7 @@ impl Challenge {
             (_, Command::Hint) => return Some(say(self.next_hint())),
             _ if self.shows_form(context) => return self.perform_in_form(command),
             // Only the results page of a narrow screen gets here.
-            (_, Command::OPEN) => self.page = Page::Form,
+            (_, Command::Open) => self.page = Page::Form,
             _ => return None,
         }
         Some(Vec::new())
@@ -199,7 +198,7 @@ impl Challenge {
 
     fn perform_in_form(&mut self, command: Command) -> Option<Vec<Request>> {
         match command {
-            Command::OPEN => self.test(),
+            Command::Open => self.test(),
             Command::StepBack => self.page = Page::Answer,
             Command::UP => self.option = self.option.saturating_sub(1),
             Command::DOWN => self.option = (self.option + 1).min(self.brief.options.len() - 1),

@@ -19,7 +19,6 @@ use super::{Challenge, Designer, Page, form, keys, results};
 use crate::design::{Brief, records};
 use crate::english;
 use crate::oncall::Class;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, UP_DOWN};
 use crate::tui::screen_context::frame::{Frame, Labelled};
 use crate::tui::widgets::styled_row::{Row, padded};
@@ -91,7 +90,7 @@ pub(super) fn question<'a>(frame: &Frame<'a, '_>, challenge: &Challenge) -> Page
     }
 
     let choose: Labelled<'_> = (&CLASSES, "choose one or more");
-    let taxonomy: Labelled<'_> = (&[Action::Taxonomy.into()], "failure classes");
+    let taxonomy: Labelled<'_> = (&[Command::Taxonomy], "failure classes");
     let footer = if challenge.page == Page::Answer {
         frame.full_footer(frame.main_key("Design for these classes"), &[taxonomy])
     } else if challenge.classes.is_empty() {
@@ -105,7 +104,7 @@ pub(super) fn question<'a>(frame: &Frame<'a, '_>, challenge: &Challenge) -> Page
 fn class_rows<'a>(frame: &Frame<'a, '_>, challenge: &Challenge, class: Class) -> Vec<Row<'a>> {
     let is_chosen = challenge.classes.contains(&class);
     let (mark, style) = if is_chosen { ('x', StyleRole::Title) } else { (' ', StyleRole::Text) };
-    let key = frame.hints.name(Action::Class(class.digit()));
+    let key = frame.hints.name(Command::Class(class.digit()));
     let checkbox =
         frame.row().say(style, format!("{key} [{mark}] {}", padded(class.title(), CLASS_WIDTH)));
 

@@ -23,7 +23,7 @@ use crate::tui::{Options, Start, State, app};
 const SMALL: (u16, u16) = (80, 24);
 
 fn opened(name: &str, size: (u16, u16)) -> State {
-    let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+    let mut state = State::new(Start::Home, Options::default());
     app::input(&mut state, Event::Resize(size.0, size.1));
     controller::open_link(&mut state, &format!("design-{name}")).expect("a link").expect("a brief");
     state
@@ -69,7 +69,7 @@ fn the_tutorial_goes_from_the_question_through_a_defeat_to_par() {
         assert_eq!(press(&mut state, "\x1b"), defeat);
         let passed = press(&mut state, &format!("{back}k>\n"));
         assert!(passed.contains("which is par") && passed.contains("attempt 2"), "{passed}");
-        let designer: &super::Designer = state.app().top_as().expect("it is open");
+        let designer: &super::Designer = state.app.top_as().expect("it is open");
         assert_eq!(records::best_cost(&designer.progress, &design::all()[0]), Some(32));
         assert!(press(&mut state, "n").contains("brief 1 of 8"));
     }

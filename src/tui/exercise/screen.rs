@@ -15,7 +15,6 @@ use super::step_text::StepText;
 use super::{figure, task};
 use crate::lessons::Input;
 use crate::lessons::course::player::StepCount;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEFT_RIGHT, PAGES};
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::{LessonController, command_for};
@@ -234,7 +233,7 @@ fn needed_key_hints(context: &Context<'_>, lab: &Lab, lesson: &LessonController)
     if may_inject {
         let target = lab.target_node().map_or_else(String::new, |node| format!(" ({node})"));
         hints.push((context.hints().hint(&LEFT_RIGHT), format!("select{target}")));
-        hints.extend(action_hint(context, Action::Heal, "heal"));
+        hints.extend(action_hint(context, Command::Heal, "heal"));
     }
 
     for offer in &lesson.page.offers {
@@ -268,18 +267,18 @@ fn optional_key_hint(context: &Context<'_>, lesson: &LessonController) -> Option
     if lesson.is_over() {
         None
     } else if may_inject {
-        action_hint(context, Action::Switches, "mechanisms")
+        action_hint(context, Command::Switches, "mechanisms")
     } else if lesson.picture().shows_run() {
-        action_hint(context, Action::Why, "why")
+        action_hint(context, Command::Why, "why")
     } else {
-        action_hint(context, Action::Taxonomy, "failure classes")
+        action_hint(context, Command::Taxonomy, "failure classes")
     }
 }
 
 /// Returns the hint for an action, unless it has no key or does not work now.
-fn action_hint(context: &Context<'_>, action: Action, label: &str) -> Option<KeyHint> {
+fn action_hint(context: &Context<'_>, action: Command, label: &str) -> Option<KeyHint> {
     let key = context.keymap.key(action);
-    if key.is_empty() || context.refusal(action.into()).is_some() {
+    if key.is_empty() || context.refusal(action).is_some() {
         return None;
     }
     Some((key, label.to_owned()))

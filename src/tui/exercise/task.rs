@@ -16,8 +16,8 @@ use crate::faults::FaultSpec;
 use crate::lessons::Input;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::page_content::{Block, Reply};
-use crate::tui::input::action::{self, Action};
 use crate::tui::input::command::{Command, LEFT_RIGHT};
+use crate::tui::input::fault_keys;
 use crate::tui::lab::attempt::{Attempt, Phase};
 use crate::tui::lab::lesson_controller::{LessonController, command_for};
 use crate::tui::lab::{Lab, choose_overview};
@@ -204,13 +204,13 @@ fn class_rows<'a>(context: &Context<'a>, lesson: &LessonController, width: u16) 
     for digit in lesson.offered_classes() {
         // In the first task, a digit injects one particular fault without a menu, so name that
         // fault. In other tasks, name the digit's failure class.
-        let label = match (lesson.direct_fault(digit), action::classes(digit).next()) {
+        let label = match (lesson.direct_fault(digit), fault_keys::classes(digit).next()) {
             (Some(FaultSpec::ForgetfulDisk { .. }), _) => "bad disk",
             (Some(_), _) => "restart",
             (None, Some(class)) => class.title(),
             (None, None) => continue,
         };
-        hints.push((context.keymap.key(Action::Class(digit)), label.to_owned()));
+        hints.push((context.keymap.key(Command::Class(digit)), label.to_owned()));
     }
 
     // Break the hints into lines that fit beside the label, and then turn each line into a row.
@@ -255,7 +255,7 @@ pub(super) fn key_hints(
         }
     }
 
-    let run = Command::from(Action::Run);
+    let run = Command::Run;
     match attempt.phase {
         Phase::Choosing => {}
         Phase::Playing => needed.push(hint(run, if lab.running { "pause" } else { "run" })),
@@ -263,7 +263,7 @@ pub(super) fn key_hints(
         Phase::Missed | Phase::Reached => needed.push(hint(run, "replay")),
     }
     if attempt.phase == Phase::Missed {
-        needed.push(hint(Action::Why.into(), "why"));
+        needed.push(hint(Command::Why, "why"));
     }
     if lesson.offers(Command::SkipTask) {
         let hints = if attempt.phase == Phase::Playing { &mut optional } else { &mut needed };

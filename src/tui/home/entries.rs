@@ -18,7 +18,7 @@ use crate::lessons::{
 };
 use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::talks::TALKS;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::screen_context::startup_options::{EntryKind, FIRST_RUN, HomeEntry};
 use crate::tui::screen_context::{Context, builtin_content};
@@ -56,7 +56,7 @@ pub(in crate::tui) enum Page {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::tui) enum Target<'a> {
     Choice(Choice<'a>),
-    Action(Action),
+    Command(Command),
     Page(Page),
     Incident(&'static str),
     Talk(&'static str),
@@ -205,7 +205,8 @@ pub(super) fn due_review<'a>(context: &Context<'a>) -> Option<&'a str> {
 }
 
 fn lesson_status(context: &Context<'_>, name: &str) -> LessonStatus {
-    find_listed_lesson(context, name).map_or(LessonStatus::NotStarted, LessonStatus::from_entry)
+    find_listed_lesson(context, name)
+        .map_or(LessonStatus::NotStarted, |entry| entry.status.unwrap_or_default())
 }
 
 fn find_listed_lesson<'a>(context: &Context<'a>, name: &str) -> Option<&'a HomeEntry> {
@@ -282,13 +283,21 @@ fn teach<'a>() -> impl Iterator<Item = Entry<'a>> {
 
 fn reference<'a>() -> Vec<Entry<'a>> {
     let screen =
-        |action, name, about| Entry::new(Page::Reference, Target::Action(action), name, about);
+        |action, name, about| Entry::new(Page::Reference, Target::Command(action), name, about);
     let list = |page, name, about| Entry::new(Page::Reference, Target::Page(page), name, about);
     vec![
-        screen(Action::Taxonomy, "Failure classes", "The nine classes, and how to recognise each."),
-        screen(Action::Table, "Tolerance", "Which protocol tolerates which class."),
-        screen(Action::Remedies, "Mechanism effects", "Which mechanism helps against which class."),
-        screen(Action::Lattice, "Lattice", "Which class can simulate which."),
+        screen(
+            Command::Taxonomy,
+            "Failure classes",
+            "The nine classes, and how to recognise each.",
+        ),
+        screen(Command::Table, "Tolerance", "Which protocol tolerates which class."),
+        screen(
+            Command::Remedies,
+            "Mechanism effects",
+            "Which mechanism helps against which class.",
+        ),
+        screen(Command::Lattice, "Lattice", "Which class can simulate which."),
         list(Page::Glossary, "Glossary", "Each term, with a lesson or a run that shows it."),
         list(Page::Protocols, "Protocols", "A cluster of each protocol, to break in the lab."),
         list(Page::Scenarios, "Scenarios", "Prepared runs, in which the faults are scripted."),
@@ -318,7 +327,7 @@ fn glossary_entries<'a>() -> Vec<Entry<'a>> {
             let example = builtin_content::example_label(&term.see);
             let about = format!("{} See {example}.", term.definition);
             let term_index = entries.len();
-            let target = Target::Action(Action::Term(term_index));
+            let target = Target::Command(Command::Term(term_index));
             let entry = Entry::new(Page::Glossary, target, &term.name, &about);
             entries.push(Entry { heading: &section.title, ..entry });
         }
@@ -367,14 +376,18 @@ fn listed_entry(listed: &HomeEntry) -> Entry<'_> {
         }
         // A scenario with no known protocol counts as the user's own. Any other is either a cluster
         // of one protocol or a graph of services.
-        EntryKind::Scenario => match name_lookup::protocol(listed.protocol) {
-            Err(_) => user_file("Your scenarios"),
-            Ok(protocol) if builtin::clusters().any(|known| known.name == protocol.name) => Entry {
-                heading: protocol.display_name(),
-                ..Entry::new(Page::Scenarios, target, name, description)
-            },
-            Ok(_) => Entry::new(Page::ServiceGraphs, target, name, description),
-        },
+        EntryKind::Scenario => {
+            match listed.protocol.and_then(|name| name_lookup::protocol(name).ok()) {
+                None => user_file("Your scenarios"),
+                Some(protocol) if builtin::clusters().any(|known| known.name == protocol.name) => {
+                    Entry {
+                        heading: protocol.display_name(),
+                        ..Entry::new(Page::Scenarios, target, name, description)
+                    }
+                }
+                Some(_) => Entry::new(Page::ServiceGraphs, target, name, description),
+            }
+        }
     }
 }
 
@@ -393,7 +406,7 @@ fn builtin_lesson_entry<'a>(listed: &HomeEntry, target: Target<'a>) -> Option<En
         (Page::Course, format!("   {title}"))
     };
     Some(Entry {
-        status: Some(LessonStatus::from_entry(listed)),
+        status: Some(listed.status.unwrap_or_default()),
         lesson: is_in_course.then_some(index),
         ..Entry::new(page, target, &name, &listed.description)
     })

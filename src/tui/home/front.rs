@@ -18,7 +18,7 @@ use unicode_width::UnicodeWidthStr;
 use super::entries::{Entry, Page, Target, course_progress, due_review};
 use super::list::name_span;
 use super::showcase::Showcase;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
@@ -261,7 +261,7 @@ fn draw_cluster(
         // Row 0 of `hints` stays blank.
         draw_centred(&hint, hints, 1, canvas);
     }
-    let key = context.keymap.key(Action::Taxonomy);
+    let key = context.keymap.key(Command::Taxonomy);
     if !key.is_empty() {
         let hint = to_spans(&[
             (StyleRole::Title, &key),
@@ -273,8 +273,8 @@ fn draw_cluster(
 
 /// Says how to crash the leader, in the longest wording that fits.
 fn crash_hint(context: &Context<'_>, width: u16) -> Option<Spans> {
-    let open_key = context.keymap.key(Action::Open);
-    let crash_key = context.keymap.key(Action::Class('1'));
+    let open_key = context.keymap.key(Command::Open);
+    let crash_key = context.keymap.key(Command::Class('1'));
     for (before, between) in [("Press ", ", and then "), ("Press ", ", then "), ("", ", then ")] {
         let hint = to_spans(&[
             (StyleRole::Muted, before),

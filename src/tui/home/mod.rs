@@ -23,7 +23,6 @@ use self::entries::{Entry, Page, TOP_ENTRIES, Target, entries};
 use self::showcase::Showcase;
 use super::screen_context::startup_options::HomeEntry;
 use crate::lessons::EXAM;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEFT_RIGHT, UP_DOWN};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::builtin_content::LessonStatus;
@@ -115,7 +114,7 @@ pub(super) fn selected_description(home: &Home, context: &Context<'_>) -> String
 pub(super) fn offers(home: &Home, context: &Context<'_>) -> Vec<Offer> {
     let mut offers = vec![
         Offer::new(&UP_DOWN, "choose", "Chooses an entry."),
-        Offer::new(&[Command::OPEN], "open", "Opens the entry."),
+        Offer::new(&[Command::Open], "open", "Opens the entry."),
     ];
     if home.is_in_list() && exercises(home, &entries(context)).is_some() {
         offers.push(Offer::new(&[Command::RIGHT], "exercises", "Goes to the lesson's exercises."));
@@ -127,13 +126,9 @@ pub(super) fn offers(home: &Home, context: &Context<'_>) -> Vec<Offer> {
 pub(super) fn help_offers() -> Vec<Offer> {
     vec![
         Offer::new(&UP_DOWN, "choose", "Chooses an entry."),
-        Offer::new(&[Command::OPEN], "open", "Opens the entry."),
+        Offer::new(&[Command::Open], "open", "Opens the entry."),
         Offer::new(&LEFT_RIGHT, "lists", "Closes or opens a list, or a lesson's exercises."),
-        Offer::new(
-            &[Action::Taxonomy.into()],
-            "failure classes",
-            "Shows the nine failure classes.",
-        ),
+        Offer::new(&[Command::Taxonomy], "failure classes", "Shows the nine failure classes."),
     ]
 }
 

@@ -16,7 +16,7 @@ pub(crate) fn all(context: &Context<'_>) -> Vec<SearchEntry> {
 fn to_search_entry(index: usize, entry: Entry<'_>) -> Option<SearchEntry> {
     let Entry { target, name, description: about, .. } = entry;
     let (kind, name) = match target {
-        Target::Page(Page::Glossary) | Target::Action(_) | Target::GuidedCase => return None,
+        Target::Page(Page::Glossary) | Target::Command(_) | Target::GuidedCase => return None,
         Target::ShortPath => ("course", name.trim().to_owned()),
         Target::Page(_) => ("list", name),
         Target::Incident(_) => ("outage", name),

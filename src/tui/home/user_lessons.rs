@@ -42,7 +42,8 @@ impl UserLesson {
         HomeEntry {
             kind: EntryKind::Lesson,
             name: self.name().to_owned(),
-            protocol: "",
+            protocol: None,
+            status: None,
             description,
         }
     }

@@ -14,7 +14,8 @@ use super::text_pages;
 use crate::lab::Names;
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::{Instant, Span};
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::Arrow;
+use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page, SeekTarget, WhatIfMenu};
 use crate::tui::views::view_inputs::Selection;
@@ -43,8 +44,8 @@ pub(in crate::tui) const BEHIND: &str =
     "The simulation has yet to reach this minute. Try again in a few seconds.";
 
 /// Returns whether an action needs the run itself, and not only its stored measurements.
-const fn needs_session(action: Action) -> bool {
-    use Action::{Class, Heal, HealAll, Inject, Switches};
+const fn needs_session(action: Command) -> bool {
+    use Command::{Class, Heal, HealAll, Inject, Switches};
     matches!(action, Class(_) | Inject(..) | Heal | HealAll | Switches)
 }
 
@@ -81,7 +82,7 @@ pub(in crate::tui) fn handle_action(
     lab: &mut Lab,
     theme: &Theme,
     size: (u16, u16),
-    action: Action,
+    action: Command,
 ) -> Handled {
     if let Some(player) = lab.incident.shown_mut() {
         player.is_share_pending = false;
@@ -93,9 +94,9 @@ pub(in crate::tui) fn handle_action(
     let is_page_closed = matches!(player.page, Page::Cascade | Page::Chart);
     let has_story = lab.user_controls_time() && is_page_closed;
     match action {
-        Action::Open if lab.is_telling_story() => return continue_story(lab, &snapshot),
-        Action::Page(Arrow::Down) if has_story => return continue_story(lab, &snapshot),
-        Action::Page(Arrow::Up) if has_story && player.scroll == 0 => {
+        Command::Open if lab.is_telling_story() => return continue_story(lab, &snapshot),
+        Command::Page(Arrow::Down) if has_story => return continue_story(lab, &snapshot),
+        Command::Page(Arrow::Up) if has_story && player.scroll == 0 => {
             start_seek(lab, SeekTarget::PreviousStep);
             return Handled::Yes(None);
         }
@@ -118,17 +119,19 @@ fn refusal(
     lab: &Lab,
     player: &IncidentPlayer,
     snapshot: &Snapshot,
-    action: Action,
+    action: Command,
 ) -> Option<&'static str> {
     let is_led_by_lesson = lab.controlling_exercise().is_some();
     match action {
-        Action::Why | Action::Observe | Action::Details | Action::Compare if is_led_by_lesson => {
+        Command::Why | Command::Observe | Command::Details | Command::Compare
+            if is_led_by_lesson =>
+        {
             Some("This would give the answers away. Press F for the lab.")
         }
-        Action::Why | Action::Open if snapshot.selected_step.is_none() && !is_led_by_lesson => {
+        Command::Why | Command::Open if snapshot.selected_step.is_none() && !is_led_by_lesson => {
             Some("Nothing has gone wrong yet, so there is nothing to explain.")
         }
-        Action::Compare | Action::Remedy if player.incident.what_ifs.is_empty() => {
+        Command::Compare | Command::Remedy if player.incident.what_ifs.is_empty() => {
             Some("This outage has no what-ifs.")
         }
         _ => None,
@@ -136,54 +139,56 @@ fn refusal(
 }
 
 /// Handles an action that opens, closes or scrolls a page, or changes what is selected.
-fn handle_page_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) -> Handled {
+fn handle_page_action(lab: &mut Lab, snapshot: &Snapshot, action: Command) -> Handled {
     let is_led_by_lesson = lab.controlling_exercise().is_some();
     let user_controls_time = lab.user_controls_time();
     let Some(player) = lab.incident.shown_mut() else { return Handled::No };
     match action {
-        Action::Why | Action::Open if !is_led_by_lesson => toggle_page(lab, Page::Explanation),
+        Command::Why | Command::Open if !is_led_by_lesson => toggle_page(lab, Page::Explanation),
         // An outage's fixes are its what-ifs.
-        Action::Compare | Action::Remedy if !is_led_by_lesson => toggle_page(lab, Page::WhatIfs),
-        Action::Observe => toggle_page(lab, Page::ExternalAccount),
-        Action::Details => toggle_page(lab, Page::Sources),
-        Action::Picture | Action::Zoom => toggle_page(lab, Page::Chart),
+        Command::Compare | Command::Remedy if !is_led_by_lesson => toggle_page(lab, Page::WhatIfs),
+        Command::Observe => toggle_page(lab, Page::ExternalAccount),
+        Command::Details => toggle_page(lab, Page::Sources),
+        Command::Picture | Command::Zoom => toggle_page(lab, Page::Chart),
 
         // `Back` undoes one thing at a time: the open page, then the selection.
-        Action::Back if player.page != Page::Cascade => player.open(Page::Cascade),
-        Action::Back if user_controls_time && player.selected.is_some() => player.selected = None,
+        Command::Back if player.page != Page::Cascade => player.open(Page::Cascade),
+        Command::Back if user_controls_time && player.selected.is_some() => player.selected = None,
 
-        Action::Page(direction @ (Arrow::Up | Arrow::Down)) => {
+        Command::Page(direction @ (Arrow::Up | Arrow::Down)) => {
             scroll_page(player, snapshot, direction, PAGE_ROWS);
         }
-        Action::Move(direction @ (Arrow::Up | Arrow::Down)) => match snapshot.page {
+        Command::Move(direction @ (Arrow::Up | Arrow::Down)) => match snapshot.page {
             Page::ExternalAccount | Page::Sources => scroll_page(player, snapshot, direction, 1),
             _ => move_selection(player, snapshot, direction),
         },
-        Action::NextPane | Action::PreviousPane => return Handled::Yes(cycle_target(lab, action)),
+        Command::NextPane | Command::PreviousPane => {
+            return Handled::Yes(cycle_target(lab, action));
+        }
         _ => return Handled::No,
     }
     Handled::Yes(None)
 }
 
 /// Handles an action that moves through time, and prepares for one that the lab will handle.
-fn handle_playback_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) -> Handled {
+fn handle_playback_action(lab: &mut Lab, snapshot: &Snapshot, action: Command) -> Handled {
     if let Some(target) = seek_target(lab, action) {
         start_seek(lab, target);
         return Handled::Yes(None);
     }
     match action {
-        Action::Run if snapshot.is_over => {
+        Command::Run if snapshot.is_over => {
             Handled::with_message("The day is over. Press r to restart.")
         }
-        Action::Run => {
+        Command::Run => {
             if let Some(player) = lab.incident.shown_mut() {
                 player.selected = None;
             }
             Handled::No
         }
         // The lab will make one of the incident's repairs, so skip the catch-up below.
-        Action::Heal | Action::HealAll if lab.heals_by_repair() => Handled::No,
-        Action::Share => {
+        Command::Heal | Command::HealAll if lab.heals_by_repair() => Handled::No,
+        Command::Share => {
             lab.running = false;
             if lab.catch_up_with_story() {
                 return Handled::No;
@@ -242,29 +247,29 @@ fn move_selection(player: &mut IncidentPlayer, snapshot: &Snapshot, direction: A
     player.open(if player.page == Page::Explanation { Page::Explanation } else { Page::Cascade });
 }
 
-const fn is_menu_action(action: Action) -> bool {
+const fn is_menu_action(action: Command) -> bool {
     matches!(
         action,
-        Action::Move(Arrow::Up | Arrow::Down) | Action::Run | Action::Class(_) | Action::Open
+        Command::Move(Arrow::Up | Arrow::Down) | Command::Run | Command::Class(_) | Command::Open
     )
 }
 
 /// Handles an action in the menu of what-ifs.
-fn handle_menu_action(lab: &mut Lab, action: Action) -> Handled {
+fn handle_menu_action(lab: &mut Lab, action: Command) -> Handled {
     let Some(player) = lab.incident.shown_mut() else { return Handled::No };
     let WhatIfMenu { cursor, ticked, .. } = &mut player.menu;
     let count = player.incident.what_ifs.len();
     match action {
-        Action::Move(Arrow::Up) => *cursor = cursor.saturating_sub(1),
-        Action::Move(Arrow::Down) => *cursor = (*cursor + 1).min(count - 1),
-        Action::Run => toggle_tick(ticked, *cursor),
-        Action::Class(digit) => {
+        Command::Move(Arrow::Up) => *cursor = cursor.saturating_sub(1),
+        Command::Move(Arrow::Down) => *cursor = (*cursor + 1).min(count - 1),
+        Command::Run => toggle_tick(ticked, *cursor),
+        Command::Class(digit) => {
             if let Some(index) = ('1'..='9').take(count).position(|key| key == digit) {
                 *cursor = index;
                 toggle_tick(ticked, index);
             }
         }
-        Action::Open => return Handled::ChoseWhatIfs(chosen_what_ifs(&player.menu)),
+        Command::Open => return Handled::ChoseWhatIfs(chosen_what_ifs(&player.menu)),
         _ => {}
     }
     Handled::Yes(None)
@@ -289,7 +294,7 @@ fn chosen_what_ifs(WhatIfMenu { cursor, ticked, given, .. }: &WhatIfMenu) -> Vec
 }
 
 /// Moves the target of injected faults to the next or the previous service.
-fn cycle_target(lab: &mut Lab, action: Action) -> Option<String> {
+fn cycle_target(lab: &mut Lab, action: Command) -> Option<String> {
     let scenario = lab.session().scenario();
     let names = Names::of(scenario);
     let targets = scenario.first_instances();
@@ -297,7 +302,7 @@ fn cycle_target(lab: &mut Lab, action: Action) -> Option<String> {
     let current = targets.iter().position(|node| Selection::Member(*node) == lab.selection);
     let index = match current {
         None => 0,
-        Some(current) if action == Action::NextPane => (current + 1) % targets.len(),
+        Some(current) if action == Command::NextPane => (current + 1) % targets.len(),
         Some(current) => (current + targets.len() - 1) % targets.len(),
     };
     let node = *targets.get(index)?;
@@ -306,16 +311,16 @@ fn cycle_target(lab: &mut Lab, action: Action) -> Option<String> {
 }
 
 /// Returns where an action goes on the incident's timeline, such as to its next event.
-fn seek_target(lab: &Lab, action: Action) -> Option<SeekTarget> {
+fn seek_target(lab: &Lab, action: Command) -> Option<SeekTarget> {
     let last = lab.incident.shown()?.incident.last_sample();
     let now = lab.shown_sample();
     match action {
-        Action::NextMilestone | Action::Move(Arrow::Right) => Some(SeekTarget::NextStep),
-        Action::PreviousMilestone | Action::Move(Arrow::Left) => Some(SeekTarget::PreviousStep),
-        Action::Next => Some(SeekTarget::Sample(last.min(now + 1))),
-        Action::Previous => Some(SeekTarget::Sample(now.saturating_sub(1))),
-        Action::Beginning => Some(SeekTarget::Opening),
-        Action::Frontier => Some(SeekTarget::Sample(last)),
+        Command::NextMilestone | Command::Move(Arrow::Right) => Some(SeekTarget::NextStep),
+        Command::PreviousMilestone | Command::Move(Arrow::Left) => Some(SeekTarget::PreviousStep),
+        Command::Next => Some(SeekTarget::Sample(last.min(now + 1))),
+        Command::Previous => Some(SeekTarget::Sample(now.saturating_sub(1))),
+        Command::Beginning => Some(SeekTarget::Opening),
+        Command::Frontier => Some(SeekTarget::Sample(last)),
         _ => None,
     }
 }

@@ -28,7 +28,7 @@ use super::{chart, failure_cascade, story_page, text_pages};
 use crate::incidents::{Incident, IncidentRun, Occurrence, Tone};
 use crate::lab::Session;
 use crate::lessons::tutor::incident_steps::Visibility;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::input::command::{PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page};
@@ -353,7 +353,7 @@ fn footer<'a>(
 
 /// Says what there is to do on the last page of a story that the user plays.
 fn closing_offer(view: &View<'_>, controls: &Controls<'_>) -> Option<String> {
-    let what_if_key = controls.keymap.key(Action::Compare);
+    let what_if_key = controls.keymap.key(Command::Compare);
     let has_keys = !controls.keys.is_empty() && !what_if_key.is_empty();
     if view.page != Page::Summary || !has_keys || view.incident.what_ifs.is_empty() {
         return None;

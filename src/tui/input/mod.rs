@@ -8,13 +8,14 @@
 //!
 //! The effects of keys are implemented in `app`.
 
-pub mod action;
 #[cfg(feature = "terminal")]
 mod classify_escape_sequence;
-pub(crate) mod command;
+pub mod command;
+pub(crate) mod command_names;
 #[cfg(feature = "terminal")]
 mod convert_crossterm;
 mod event;
+pub mod fault_keys;
 #[cfg(feature = "terminal")]
 pub(crate) mod forced_exit;
 pub mod keymap;

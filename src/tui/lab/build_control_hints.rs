@@ -1,15 +1,19 @@
 //! Builds the controls that the overview shows: the fault target, key hints and playback speed.
 
 use crate::faults::Target;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::input::command::LEFT_RIGHT;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::overview::footer::next_step_hint;
 use crate::tui::overview::{Controls, Picture};
 
 /// The keys that a still image of the lab lists.
-const KEYS: [(Action, &str); 4] =
-    [(Action::Heal, "heal"), (Action::Run, "run"), (Action::Why, "why"), (Action::Help, "help")];
+const KEYS: [(Command, &str); 4] = [
+    (Command::Heal, "heal"),
+    (Command::Run, "run"),
+    (Command::Why, "why"),
+    (Command::Help, "help"),
+];
 
 /// Returns the key hint for choosing the target of the next fault, as (keys, label).
 pub(crate) fn target_key_hint(keymap: &Keymap, target: &Target) -> (String, String) {

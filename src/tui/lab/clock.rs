@@ -3,7 +3,6 @@
 
 use super::{Lab, auto_speed};
 use crate::sim::Instant;
-use crate::sim::script::directive::ScriptLine;
 use crate::tui::overview::side_by_side::CATCH_UP_LAG;
 
 /// Number of simulation steps that playback runs between checks of the frame deadline.
@@ -169,7 +168,7 @@ impl Lab {
     fn next_pause(&self) -> Option<Instant> {
         let now = self.session.clock();
         let next_sentence =
-            self.session.next_input().filter(|next| ScriptLine::from_input(&next.input).is_some());
+            self.session.next_input().filter(|next| next.input.script_line().is_some());
         let pauses = [
             self.talk_bounds.and_then(|bounds| bounds.until),
             self.limits.horizon,

@@ -53,12 +53,39 @@ impl Group {
     }
 }
 
-/// Returns the start of a setting, such as `nodes=`, if the row still needs the user's value. The
-/// trailing `=` marks such a row, because `RunVariant` is public API and cannot get a new variant.
-pub(crate) fn unfinished_setting(variant: &RunVariant) -> Option<&str> {
-    match variant {
-        RunVariant::Named(_, Change::Setting(text)) if text.ends_with('=') => Some(text),
-        _ => None,
+/// One row of the menu.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MenuRow {
+    pub(crate) group: Group,
+    pub choice: Choice,
+}
+
+/// What choosing a row does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Choice {
+    /// Opens this comparison.
+    Run(RunVariant),
+    /// Asks for another value of the setting at `path`.
+    Number { path: String, label: String },
+}
+
+impl MenuRow {
+    const fn run(group: Group, variant: RunVariant) -> MenuRow {
+        MenuRow { group, choice: Choice::Run(variant) }
+    }
+
+    /// Returns the path of the setting for which the row asks the user's value, if it does.
+    pub(crate) fn number(&self) -> Option<&str> {
+        if let Choice::Number { path, .. } = &self.choice { Some(path) } else { None }
+    }
+}
+
+impl std::fmt::Display for MenuRow {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.choice {
+            Choice::Run(variant) => variant.fmt(f),
+            Choice::Number { label, .. } => f.write_str(label),
+        }
     }
 }
 
@@ -75,7 +102,7 @@ fn faults_in_question<'a>(run: &'a Assessment<'_>) -> Vec<&'a AssessedFault> {
 
 impl Lab {
     /// Lists what the run can be compared with. A suggested comparison comes first.
-    pub(crate) fn comparisons(&self) -> Vec<(Group, RunVariant)> {
+    pub(crate) fn comparisons(&self) -> Vec<MenuRow> {
         let present = Assessment::with_scene(&self.session, &self.snapshot);
         let suggestion = self.suggested_comparison(&present);
 
@@ -91,13 +118,16 @@ impl Lab {
 
         let mut rows = Vec::new();
         if let Some(suggestion) = suggestion {
-            rows.push((Group::WhatIf, variant_of(suggestion)));
+            rows.push(MenuRow::run(Group::WhatIf, variant_of(suggestion)));
         }
 
         for (name, change) in relevance::monitors_against(&faults, self.session.scenario()) {
             let is_suggested = suggestion.is_some_and(|suggestion| suggestion.name == name);
             if !is_suggested {
-                rows.push((Group::Defences, RunVariant::Named(name.to_owned(), change)));
+                rows.push(MenuRow::run(
+                    Group::Defences,
+                    RunVariant::Named(name.to_owned(), change),
+                ));
             }
         }
 
@@ -113,22 +143,22 @@ impl Lab {
             }
         }
 
-        rows.sort_by_key(|(group, _)| *group);
+        rows.sort_by_key(|row| row.group);
         rows
     }
 
     /// Lists the rows that ask for another value of a number of the scenario, or of one of
     /// `faults`.
-    fn number_rows(&self, faults: &[&AssessedFault]) -> Vec<(Group, RunVariant)> {
+    fn number_rows(&self, faults: &[&AssessedFault]) -> Vec<MenuRow> {
         let settings = Settings::of(&self.session);
         let newest_faults = &faults[..faults.len().min(FAULTS_MAX)];
         let mut rows = Vec::new();
         for number in numbers::worth_changing(&self.session, newest_faults) {
             // A fault from a script's line has no settings.
             let Some(setting) = settings.named(&number.path) else { continue };
-            let name = format!("with another {} (now {})", number.title, setting.shown());
-            let change = Change::Setting(format!("{}=", number.path));
-            rows.push((Group::Numbers, RunVariant::Named(name, change)));
+            let label = format!("with another {} (now {})", number.title, setting.shown());
+            let choice = Choice::Number { path: number.path, label };
+            rows.push(MenuRow { group: Group::Numbers, choice });
         }
         rows
     }
@@ -138,10 +168,12 @@ impl Lab {
         &self,
         variant: RunVariant,
         is_defence: impl Fn(&Change) -> bool,
-    ) -> (Group, RunVariant) {
-        let RunVariant::With(change) = &variant else { return (Group::of(&variant), variant) };
+    ) -> MenuRow {
+        let RunVariant::With(change) = &variant else {
+            return MenuRow::run(Group::of(&variant), variant);
+        };
         if matches!(change, Change::Setting(text) if self.what_ifs.contains(text)) {
-            return (Group::WhatIf, variant);
+            return MenuRow::run(Group::WhatIf, variant);
         }
 
         if let Some(missing) = relevance::missing_prerequisite(change, &self.session) {
@@ -151,7 +183,7 @@ impl Lab {
                 Prerequisite::Forgery => "a forged message",
             };
             let name = format!("{variant} (needs {needs})");
-            return (Group::Unused, RunVariant::Named(name, change.clone()));
+            return MenuRow::run(Group::Unused, RunVariant::Named(name, change.clone()));
         }
 
         let group = if is_defence(change) { Group::Defences } else { Group::of(&variant) };
@@ -160,8 +192,8 @@ impl Lab {
             && let SafetyRole::Weakens(_) = safety_role(switch)
         {
             let name = format!("{variant} (gives up a guarantee)");
-            return (group, RunVariant::Named(name, change.clone()));
+            return MenuRow::run(group, RunVariant::Named(name, change.clone()));
         }
-        (group, variant)
+        MenuRow::run(group, variant)
     }
 }

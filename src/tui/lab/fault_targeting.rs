@@ -369,7 +369,7 @@ mod tests {
     use crate::lab::{Seek, Session, read_scenario};
     use crate::sim::client::PONG;
     use crate::sim::{Address, ClientReport, Instant, Span};
-    use crate::tui::input::action;
+    use crate::tui::input::fault_keys;
 
     fn opened(name: &str) -> Lab {
         let text = builtin::find(name).expect("it comes with the program");
@@ -458,7 +458,7 @@ mod tests {
             lab.session.advance_to(Instant(1_000_000), u64::MAX);
             lab.refresh();
             leaders.extend(lab.leader());
-            lab.inject(action::variants('7').next().expect("a default variant"));
+            lab.inject(fault_keys::variants('7').next().expect("a default variant"));
             lab.refresh();
             let down = lab.snapshot.nodes.iter().filter(|node| node.is_crashed());
             assert_eq!(down.count(), 2, "seed {seed}");
@@ -496,7 +496,7 @@ mod tests {
         let (mut refused, mut latent) = (Vec::new(), Vec::new());
         for (protocol, session) in default_labs() {
             for digit in '1'..='9' {
-                let variant = action::variants(digit).next().expect("a default variant");
+                let variant = fault_keys::variants(digit).next().expect("a default variant");
                 match pressed(&session, variant) {
                     Ok(lab) if lab.session.activation_of(lab.faults[0].0.id).is_some() => {}
                     Ok(_) => latent.push((protocol, digit)),
@@ -515,7 +515,7 @@ mod tests {
         let mut refused = 0;
         for (protocol, session) in default_labs() {
             let nodes = session.scenario().nodes;
-            for variant in ('1'..='9').flat_map(action::variants) {
+            for variant in ('1'..='9').flat_map(fault_keys::variants) {
                 let fault = (variant.make)(&Target::Node(Address::Node(1)), nodes);
                 // Every change of role cites configuration drift, even if no setting differs.
                 let is_always_cited = matches!(fault, FaultSpec::DivergentSetting { .. });
@@ -536,7 +536,7 @@ mod tests {
     #[test]
     fn paxos_can_be_partitioned_before_it_has_chosen_a_value() {
         let start = opened("paxos-steady").session;
-        let lab = pressed(&start, action::variants('8').next().expect("a default variant"));
+        let lab = pressed(&start, fault_keys::variants('8').next().expect("a default variant"));
         assert!(lab.is_ok_and(|lab| lab.session.activation_of(lab.faults[0].0.id).is_some()));
     }
 

@@ -24,7 +24,7 @@ impl Lab {
         session.name_as_in_lab();
         let was_stopped = session.is_directed();
         if was_stopped {
-            session.apply(RunCommand::say(&Sentence::StartClock));
+            session.apply(RunCommand::Script(Sentence::StartClock));
         }
 
         let earlier_classes = std::mem::take(&mut self.earlier_classes);

@@ -9,7 +9,6 @@ use crate::faults;
 use crate::lab::assessment::{AssessedFault, Assessment};
 use crate::lab::{Fault, RunCommand};
 use crate::narration::lab_experiments::{self, Comparison, LabExperiment, ProtocolExperiments};
-use crate::sim::script::directive::ScriptLine;
 
 pub(crate) const NO_TOUR: &str = "Only a protocol's default cluster has experiments.";
 
@@ -147,7 +146,7 @@ impl Lab {
     /// for example, drop a message that a run with a defence never sends.
     fn has_script_lines_after(&self, fault: &Fault) -> bool {
         let later_inputs = self.session.journal().iter().filter(|timed| timed.at > fault.at);
-        let mut lines = later_inputs.filter_map(|timed| ScriptLine::from_input(&timed.input));
+        let mut lines = later_inputs.filter_map(|timed| timed.input.script_line());
         lines.any(|line| !line.sentence.only_moves_clock())
     }
 }

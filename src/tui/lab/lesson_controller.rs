@@ -85,7 +85,7 @@ struct NextLesson {
 /// names their keys.
 pub(crate) const fn command_for(input: &Input) -> Option<Command> {
     Some(match input {
-        Input::Next | Input::Reason(_) => Command::OPEN,
+        Input::Next | Input::Reason(_) => Command::Open,
         Input::Skip => Command::Skip,
         Input::Hint => Command::Hint,
         Input::Back => Command::StepBack,

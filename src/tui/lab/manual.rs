@@ -10,7 +10,6 @@ use crate::english;
 use crate::lab::text::message_label;
 use crate::lab::{RunCommand, Seek};
 use crate::sim::kernel::director::{Clock, Director, Waiting};
-use crate::sim::script::directive::ScriptLine;
 use crate::sim::script::{Pattern, Sentence};
 use crate::sim::{Address, EventId, Instant};
 use crate::tui::views::view_inputs::Selection;
@@ -110,8 +109,8 @@ impl Lab {
         // The next input may be a sentence that the user has typed. It is a line of the script only
         // if the script has one at that time.
         let Some(next) = self.session.next_input() else { return false };
-        ScriptLine::from_input(&next.input).is_some()
-            && self.session.scenario().script().any(|line| line.at.0 == next.at.0)
+        next.input.script_line().is_some()
+            && self.session.scenario().script_lines().any(|line| line.at.0 == next.at.0)
     }
 
     pub(in crate::tui) fn is_quiet(&self) -> bool {
@@ -187,9 +186,9 @@ impl Lab {
     pub(in crate::tui) fn apply_sentence(&mut self, text: &str) -> Result<(), String> {
         let sentence = self.read_sentence(text)?;
         if !self.session.is_directed() && sentence != Sentence::StopClock {
-            self.apply(RunCommand::say(&Sentence::StopClock));
+            self.apply(RunCommand::Script(Sentence::StopClock));
         }
-        self.apply(RunCommand::say(&sentence));
+        self.apply(RunCommand::Script(sentence.clone()));
 
         self.running = matches!(sentence, Sentence::Wait(_) | Sentence::StartClock);
         self.event = None;
@@ -262,7 +261,7 @@ impl Lab {
         // history.
         let latest_command = self.session.commands().iter().rfind(|(at, _)| *at <= position.at);
         if let Some((at, command)) = latest_command
-            && *command != RunCommand::say(&Sentence::StopClock)
+            && *command != RunCommand::Script(Sentence::StopClock)
         {
             let before_command = Instant(at.0 - 1);
             return self.seek(Seek::Time(before_command));
@@ -333,7 +332,7 @@ impl Lab {
 
     /// Leaves manual mode. If the user has only stopped the clock, the run is as it was before.
     pub(in crate::tui) fn leave_manual(&mut self) {
-        let stop = RunCommand::say(&Sentence::StopClock);
+        let stop = RunCommand::Script(Sentence::StopClock);
         let has_only_stopped =
             self.session.commands().last().is_some_and(|(_, command)| *command == stop);
         // Undo the stop, and discard it so that it is not left in the run's commands.

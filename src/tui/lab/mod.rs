@@ -13,7 +13,7 @@ mod changed_run;
 pub(crate) mod choose_overview;
 mod clock;
 mod comparison;
-pub(crate) mod comparison_menu;
+pub mod comparison_menu;
 mod comparison_result;
 pub mod comparison_run;
 mod course_task;

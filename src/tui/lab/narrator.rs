@@ -22,7 +22,6 @@ use crate::lab::text::fault_descriptions::lasts;
 use crate::narration::lab_experiments::ProtocolExperiments;
 use crate::narration::shots::{Forecast, Shot};
 use crate::narration::walkthrough::{FaultChange, Walkthrough};
-use crate::sim::script::directive::ScriptLine;
 use crate::sim::{FaultId, Instant, Span};
 use crate::tui::overview::focus::{Narration, Progress};
 
@@ -180,7 +179,7 @@ impl Lab {
         let mut later_inputs =
             self.session.past_inputs().iter().filter(|timed| timed.at > change.at);
         let is_overtaken = later_inputs.any(|timed| {
-            ScriptLine::from_input(&timed.input).is_none_or(|cue| !cue.sentence.only_moves_clock())
+            timed.input.script_line().is_none_or(|cue| !cue.sentence.only_moves_clock())
         });
         Some(LatestChange { change, branch: self.session.branch().to_owned(), is_overtaken })
     }

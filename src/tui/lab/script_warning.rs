@@ -65,7 +65,8 @@ impl Lab {
             .filter(|(line, _)| acts_in_this_run(*line))
             .min_by_key(|(line, _)| *line)?;
 
-        let title = english::capitalised(&other_run.scenario().script().nth(line)?.title(line));
+        let title =
+            english::capitalised(&other_run.scenario().script_lines().nth(line)?.title(line));
         Some(format!("{title} fails in the other run: {}.", validate::describe(&miss).message))
     }
 }

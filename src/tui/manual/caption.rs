@@ -13,8 +13,8 @@ use itertools::Itertools;
 use crate::lab::text::results;
 use crate::sim::Address;
 use crate::sim::kernel::director::Director;
+use crate::sim::script::ScriptLine;
 use crate::sim::script::Sentence;
-use crate::sim::script::directive::ScriptLine;
 use crate::tui::lab::Lab;
 
 /// Returns the first of these that applies: the author's caption, a note that a rule has yet to
@@ -48,7 +48,7 @@ pub(in crate::tui) fn caption(lab: &Lab) -> String {
 
 /// Returns the captions that the script has for the current action and its rules.
 fn authored_caption(lab: &Lab, director: &Director) -> Option<String> {
-    let lines: Vec<_> = lab.session().scenario().script().collect();
+    let lines: Vec<_> = lab.session().scenario().script_lines().collect();
     let latest_action = director.begun.iter().rposition(|(cue, _)| !cue.sentence.is_rule());
     let current_cues = &director.begun[latest_action.unwrap_or(0)..];
 

@@ -12,8 +12,8 @@ use ratatui::layout::Rect;
 use crate::lab::text::fault_descriptions::{fault_name, names};
 use crate::lab::{FaultStatus, Origin, RunCommand, Session};
 use crate::sim::kernel::director::Director;
+use crate::sim::script::ScriptLine;
 use crate::sim::script::Sentence;
-use crate::sim::script::directive::{NO_FAULT, ScriptLine};
 use crate::sim::{EventId, EventKind, FaultId};
 use crate::tui::lab::Lab;
 use crate::tui::widgets::canvas::Canvas;
@@ -99,7 +99,7 @@ fn history(session: &Session, director: &Director) -> Vec<Line> {
     let mut lines = Vec::new();
     for (cue, first_record) in director.begun.iter().filter(|(cue, _)| is_shown(cue)) {
         // A line that injects a fault has the colour of an active fault.
-        let style = if cue.fault == NO_FAULT { StyleRole::Text } else { StyleRole::Active };
+        let style = if cue.fault.is_none() { StyleRole::Text } else { StyleRole::Active };
         lines.push(Line { record: *first_record, style, text: cue.sentence.to_string() });
     }
     lines.extend(fault_lines(session));
@@ -139,7 +139,7 @@ fn fault_lines(session: &Session) -> Vec<Line> {
 fn was_healed_by_user(session: &Session, fault: FaultId, record: EventId) -> bool {
     let Some(record) = session.record(record) else { return false };
     session.commands().iter().filter(|(at, _)| *at == record.at).any(|(_, command)| {
-        let sentence = command.sentence().and_then(Sentence::parse);
+        let sentence = command.sentence().cloned();
         *command == RunCommand::Heal(fault) || sentence == Some(Sentence::Heal(fault))
     })
 }

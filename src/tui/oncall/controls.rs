@@ -12,7 +12,6 @@ use unicode_width::UnicodeWidthStr;
 use super::text;
 use crate::oncall::investigation::Dashboard;
 use crate::oncall::{Class, Node, System, risk};
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::screen_context::frame::{Frame, Labelled};
 use crate::tui::widgets::key_row;
@@ -20,12 +19,12 @@ use crate::tui::widgets::styled_row::{Row, first_fit};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The command that shows the selected node's charts.
-pub(super) const CHARTS: Command = Command::Action(Action::Details);
+pub(super) const CHARTS: Command = Command::Details;
 /// The keys that the footer shows if it has space.
 const OPTIONAL_KEYS: [Labelled<'_>; 3] = [
     (&[CHARTS], "node's charts"),
     (&[Command::Logs], "all logs"),
-    (&[Command::Action(Action::Taxonomy)], "failure classes"),
+    (&[Command::Taxonomy], "failure classes"),
 ];
 /// The width from which the long labels fit.
 const LONG_LABELS_FROM: usize = 110;
@@ -114,11 +113,7 @@ pub(super) fn actions(dashboard: &Dashboard, selected: Node) -> Vec<Key> {
 
 /// Returns the command that names `class` as the diagnosis.
 pub(super) fn diagnosis_command(class: Class) -> Command {
-    if class == Class::FalseAlarm {
-        Command::FalseAlarm
-    } else {
-        Action::Class(class.digit()).into()
-    }
+    if class == Class::FalseAlarm { Command::FalseAlarm } else { Command::Class(class.digit()) }
 }
 
 /// Lays out a title and a list of keys.
@@ -195,7 +190,7 @@ impl Prompt {
     }
 
     fn for_ending(frame: &Frame<'_, '_>, dashboard: &Dashboard, diagnoses: &str) -> Prompt {
-        let enter = frame.hints.name(Command::OPEN);
+        let enter = frame.hints.name(Command::Open);
         let advice = if dashboard.is_exam {
             vec![format!("Press {enter} to hand it in."), "Done?".to_owned()]
         } else if dashboard.actions.is_empty() {

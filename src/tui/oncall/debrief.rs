@@ -23,7 +23,6 @@ use crate::english;
 use crate::oncall::Class;
 use crate::oncall::debrief::WAITING;
 use crate::oncall::history::{History, Tally};
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEVELS, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::key_row;
@@ -65,7 +64,7 @@ pub(super) fn draw_marks(
     let footer = frame.footer(
         next_case,
         &[(&[CHARTS], "details"), (&[Command::CaseLesson], "lesson")],
-        &[(&LEVELS, "other level"), (&[Action::Share.into()], "share")],
+        &[(&LEVELS, "other level"), (&[Command::Share], "share")],
     );
     let toast_rows = frame.toast.map_or(0, |toast| frame.paragraph(StyleRole::Accent, toast).len());
     // The body gets what the one-row header, any notification and the footer leave.

@@ -25,7 +25,7 @@ fn footer<'a>(frame: &Frame<'a, '_>, advice: Advice) -> Vec<Row<'a>> {
         Advice::Select(_) => (&UP_DOWN, "select"),
         Advice::Ping => (&[Command::Ping], "ping"),
         Advice::PingFromPeers => (&[Command::PingFromPeers], "ping from peers"),
-        Advice::HandIn => (&[Command::OPEN], "hand in"),
+        Advice::HandIn => (&[Command::Open], "hand in"),
         Advice::NameClass | Advice::Rethink(_) => {
             let has_hints = true;
             return controls::class_keys(frame, has_hints, &[]);
@@ -73,6 +73,6 @@ pub(super) fn hint(advice: Advice, keys: Hints<'_>) -> String {
         Advice::NameClass | Advice::Rethink(_) => {
             "The network has split the nodes into two sides, as in lesson 7.".to_owned()
         }
-        Advice::HandIn => format!("Press {}.", keys.name(Command::OPEN)),
+        Advice::HandIn => format!("Press {}.", keys.name(Command::Open)),
     }
 }

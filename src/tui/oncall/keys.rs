@@ -19,7 +19,6 @@ use crate::oncall::marks::Mark;
 use crate::oncall::mitigation::Action as Mitigation;
 use crate::oncall::observe::probe::Probe;
 use crate::oncall::{Class, Node};
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, LEVELS, Scope, UP_DOWN};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
@@ -66,17 +65,17 @@ impl OnCall {
             Command::LEFT if self.page == Some(Page::Node) => self.move_cursor(-1),
             Command::RIGHT if self.page == Some(Page::Node) => self.move_cursor(1),
             // A page is closed by the keys that go back, and by those that open a page.
-            Command::BACK
+            Command::Back
             | Command::StepBack
-            | Command::OPEN
+            | Command::Open
             | controls::CHARTS
             | Command::Logs
                 if self.page.is_some() =>
             {
                 self.show_page(None);
             }
-            Command::BACK if self.purpose == Purpose::Guided => return Some(vec![Request::Close]),
-            Command::BACK => return Some(vec![Request::Home]),
+            Command::Back if self.purpose == Purpose::Guided => return Some(vec![Request::Close]),
+            Command::Back => return Some(vec![Request::Home]),
             _ => return None,
         }
         Some(Vec::new())
@@ -95,7 +94,7 @@ impl OnCall {
     /// In the guided case, returns a hint if the learner asks for one or hands in too early.
     fn guide_hint(&self, command: Command, context: &Context<'_>) -> Option<String> {
         let advice = self.advice()?;
-        let is_too_early = command == Command::OPEN && advice != Advice::HandIn;
+        let is_too_early = command == Command::Open && advice != Advice::HandIn;
         (command == Command::Hint || is_too_early).then(|| guide::hint(advice, context.hints()))
     }
 
@@ -110,7 +109,7 @@ impl OnCall {
         match self.purpose {
             Purpose::Practice => None,
             Purpose::Guided => {
-                let back = context.hints().name(Command::BACK);
+                let back = context.hints().name(Command::Back);
                 Some(format!("This case needs no repair. {back} leaves it."))
             }
             Purpose::Exam => {
@@ -132,8 +131,8 @@ impl OnCall {
         }
 
         match command {
-            Command::OPEN if investigation.dashboard.is_diagnosed() => return self.finish(context),
-            Command::OPEN | controls::CHARTS => self.show_page(Some(Page::Node)),
+            Command::Open if investigation.dashboard.is_diagnosed() => return self.finish(context),
+            Command::Open | controls::CHARTS => self.show_page(Some(Page::Node)),
             Command::Logs => self.show_page(Some(Page::Log)),
             Command::StepBack if investigation.dashboard.diagnoses.is_empty() => {
                 return Some(say(
@@ -212,7 +211,7 @@ impl OnCall {
     fn handle_debrief(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         let Phase::Debriefing(debrief, report) = &self.phase else { return None };
         Some(match command {
-            Command::OPEN => self.deal_next(None, context),
+            Command::Open => self.deal_next(None, context),
             controls::CHARTS => {
                 self.show_page(Some(Page::Details));
                 Vec::new()
@@ -220,7 +219,7 @@ impl OnCall {
             Command::Level(level) => self.deal_next(Level::from_number(level.into()), context),
             Command::OpenLab => self.open_in_lab(debrief, context),
             Command::CaseLesson => vec![Request::Open(Start::Lesson(report.lesson.to_owned()))],
-            Command::Action(Action::Share) => say(text::sharing(debrief.case.number)),
+            Command::Share => say(text::sharing(debrief.case.number)),
             _ => return None,
         })
     }
@@ -233,7 +232,7 @@ impl OnCall {
             None => (&debrief.session, "The run at your decision."),
         };
         let replay = Start::Replay { session: Box::new(session.clone()), name: self.name.clone() };
-        let notice = format!("{description} {} returns.", context.hints().name(Action::Back));
+        let notice = format!("{description} {} returns.", context.hints().name(Command::Back));
         vec![Request::Open(replay), Request::Notify(notice)]
     }
 
@@ -266,10 +265,10 @@ impl OnCall {
         }
         offers.push(Offer::new(&[Command::OpenLab], "lab", "Opens a new cluster. The case waits."));
         if dashboard.is_diagnosed() {
-            offers.push(Offer::new(&[Command::OPEN], "done", text::ENDING));
+            offers.push(Offer::new(&[Command::Open], "done", text::ENDING));
         } else {
             let help = "Shows the node's charts. After your diagnosis, it ends the case.";
-            offers.push(Offer::new(&[Command::OPEN], "charts", help));
+            offers.push(Offer::new(&[Command::Open], "charts", help));
         }
 
         offers.extend(self.step_offers(dashboard));
@@ -341,7 +340,7 @@ impl Commands for OnCall {
             None if self.purpose == Purpose::Guided => "Returns to the page before the case.",
             None => "Goes to the home screen. The case stays open.",
         };
-        offers.push(Offer::new(&[Command::BACK], "leave", help));
+        offers.push(Offer::new(&[Command::Back], "leave", help));
         offers
     }
 }
@@ -349,7 +348,7 @@ impl Commands for OnCall {
 fn debrief_offers() -> Vec<Offer> {
     vec![
         Offer::new(&UP_DOWN, "scroll", "Scrolls the debrief."),
-        Offer::new(&[Command::OPEN], "next case", "Deals a case of your own level."),
+        Offer::new(&[Command::Open], "next case", "Deals a case of your own level."),
         Offer::new(
             &[controls::CHARTS],
             "details",
@@ -358,6 +357,6 @@ fn debrief_offers() -> Vec<Offer> {
         Offer::new(&LEVELS, "other level", "Deals a case of that level."),
         Offer::new(&[Command::OpenLab], "lab", "Opens your run in the lab."),
         Offer::of(Command::CaseLesson, "lesson"),
-        Offer::new(&[Action::Share.into()], "share", "Says how others get this case."),
+        Offer::new(&[Command::Share], "share", "Says how others get this case."),
     ]
 }

@@ -24,10 +24,10 @@ use crate::tui::screen_context::screen::Screen;
 use crate::tui::{Options, Start, State, app};
 
 fn playing(case: Case) -> State {
-    let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+    let mut state = State::new(Start::Home, Options::default());
     on_call::open(&mut state, Some(case.number), None);
     let phase = Phase::Investigating(Box::new(Investigation::new(case)));
-    state.app_mut().top_as_mut::<OnCall>().expect("it is open").phase = phase;
+    state.app.top_as_mut::<OnCall>().expect("it is open").phase = phase;
     state
 }
 
@@ -190,12 +190,12 @@ fn the_debrief_leads_to_the_lab_the_lesson_and_another_case() {
     press(&mut state, '\x1b');
     assert_eq!(screen(&mut state, (80, 24)), debrief);
     press(&mut state, '2');
-    let next = state.app().top_as::<OnCall>().expect("another case").number;
+    let next = state.app.top_as::<OnCall>().expect("another case").number;
     assert!(next != number && next.level() as u8 == 2);
     "9\n".chars().for_each(|key| press(&mut state, key));
     assert!(screen(&mut state, (80, 24)).contains("of your last 2 right"));
     press(&mut state, 'L');
-    assert!(state.app().top_as::<crate::tui::course::LessonScreen>().is_some());
+    assert!(state.app.top_as::<crate::tui::course::LessonScreen>().is_some());
     press(&mut state, '\x1b');
     assert!(screen(&mut state, (80, 24)).contains("debrief"));
 }
@@ -262,7 +262,7 @@ fn lost_health_checks_are_not_blamed_on_the_clients() {
 
 #[test]
 fn a_link_opens_a_case_and_dealing_shows_progress() {
-    let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+    let mut state = State::new(Start::Home, Options::default());
     assert_eq!(on_call::open_link(&mut state, "leader-crash"), None);
     assert!(on_call::open_link(&mut state, "oncall-0").is_some_and(|it| it.is_err()));
     assert_eq!(on_call::open_link(&mut state, "oncall-4817"), Some(Ok(())));

@@ -28,9 +28,9 @@ use crate::faults::{Class, TargetKind, Variant};
 use crate::narration::walkthrough::{Maxim, wording};
 use crate::sim::Address;
 use crate::sim::collections::SmallMap;
-use crate::tui::input::action;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::input::command::UP_DOWN;
+use crate::tui::input::fault_keys;
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::{Drawn, Pane, Selection};
 use crate::tui::widgets::canvas::Canvas;
@@ -67,7 +67,7 @@ pub(crate) fn draw(
     drawn: &mut Drawn,
 ) {
     let scenario = context.lab.map(|lab| lab.session().scenario());
-    let items: Vec<Item> = action::menu_variants(digit, scenario)
+    let items: Vec<Item> = fault_keys::menu_variants(digit, scenario)
         .map(|(class, variant)| Item { class, variant })
         .collect();
     let Some(&item) = items.get(selected).or(items.first()) else { return };
@@ -299,7 +299,7 @@ fn border(
     target: Option<&str>,
     width: usize,
 ) -> Block<'static> {
-    let classes = english::list(action::classes(digit).map(Class::title), "or");
+    let classes = english::list(fault_keys::classes(digit).map(Class::title), "or");
     let target = target.map_or_default(|target| format!("{target} "));
     let questions = [
         format!(" Which {classes} fault do you want to inject? {target}"),
@@ -311,7 +311,7 @@ fn border(
     let question =
         Span::styled(first_fit(questions, width), style.add_modifier(Modifier::REVERSED));
 
-    let key = context.keymap.key(Action::Class(digit));
+    let key = context.keymap.key(Command::Class(digit));
     let choose = format!(" {} and Enter, or a letter ", context.hints().hint(&UP_DOWN));
     let hints = [format!("{choose}· {key} again for the first · Esc cancels "), choose];
     let hint = match context.toast {

@@ -10,7 +10,7 @@ use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr;
 
 use super::screen_keys::{self, HelpItem, HelpSection};
-use crate::tui::input::action::Group;
+use crate::tui::input::command::Group;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, run_offers};
@@ -306,16 +306,16 @@ mod tests {
     use super::*;
     use crate::tui::app::controllers::help_text::lines;
     use crate::tui::app::state::State;
-    use crate::tui::input::action::ACTIONS;
     use crate::tui::screen_context::startup_options::{Options, Start};
 
     #[test]
     fn help_names_every_action_with_its_keys() {
-        let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+        let mut state = State::new(Start::Home, Options::default());
         state.open_first_run();
         let text: Vec<String> = lines(&state, 200).into_iter().map(|(_, line)| line).collect();
-        for entry in ACTIONS {
-            let key = state.keymap.key(entry.action);
+        for entry in crate::tui::app::commands::lab::LAB.iter().filter(|it| it.command.is_of_lab())
+        {
+            let key = state.keymap.key(entry.command);
             let named = |line: &&String| line.contains(entry.description) && line.contains(&key);
             assert!(text.iter().find(named).is_some(), "{}", entry.name);
         }
@@ -327,7 +327,7 @@ mod tests {
             keys: Some(("/my/keys.ron".to_owned(), String::new())),
             ..Options::default()
         };
-        let state = State::new(Start::Home, options).expect("an empty keymap");
+        let state = State::new(Start::Home, options);
         let text = rebinding_help(&state.context()).expect("there is a file");
         assert!(text.starts_with("To change keys, edit /my/keys.ron."), "{text}");
         let example = &text[text.find('{').expect("it begins")..=text.find('}').expect("it ends")];

@@ -3,10 +3,9 @@
 
 use tui_input::Input;
 
-use crate::causes::RunVariant;
 use crate::lab::Session;
-use crate::tui::input::action::Action;
-use crate::tui::lab::comparison_menu::Group;
+use crate::tui::input::command::Command;
+use crate::tui::lab::comparison_menu::MenuRow;
 
 /// A modal prompt that waits for user input.
 #[derive(Debug)]
@@ -31,15 +30,15 @@ pub enum Prompt {
         selected: usize,
     },
     /// Choose how the comparison run differs from this one.
-    Other {
+    Comparison {
         /// The changes that a comparison run can make, such as removing a fault or changing a
         /// setting.
-        items: Vec<RunVariant>,
+        items: Vec<MenuRow>,
         /// Index of the highlighted entry in `items`.
         selected: usize,
     },
     /// Confirm an action that would discard an unsaved run or end a talk.
-    Leave(Action),
+    Leave(Command),
 }
 
 /// The value that a text prompt requests.
@@ -97,18 +96,16 @@ impl Prompt {
     }
 
     /// Returns the title, items and selected index of a list prompt, or `None` for other prompts.
-    /// `groups` has the group of each comparison. If the lengths differ, as they may for a prompt
-    /// that a user of the library has built, each group is derived from its comparison instead.
-    pub(crate) fn list(&self, groups: &[Group]) -> Option<PromptList> {
+    pub(crate) fn list(&self) -> Option<PromptList> {
         match self {
             Prompt::Branch { items, selected } => Some(PromptList {
                 title: " Switch to which branch? ",
                 items: items.clone(),
                 selected: *selected,
             }),
-            Prompt::Other { items, selected } => Some(PromptList {
+            Prompt::Comparison { items, selected } => Some(PromptList {
                 title: " Compare with the same run … (Enter chooses) ",
-                items: comparison_lines(items, groups),
+                items: comparison_lines(items),
                 selected: *selected,
             }),
             _ => None,
@@ -117,15 +114,13 @@ impl Prompt {
 }
 
 /// Lists comparisons, with a heading beside the first of each group.
-fn comparison_lines(comparisons: &[RunVariant], groups: &[Group]) -> Vec<String> {
-    let has_groups = groups.len() == comparisons.len();
+fn comparison_lines(rows: &[MenuRow]) -> Vec<String> {
     let mut lines = Vec::new();
     let mut previous = None;
-    for (index, comparison) in comparisons.iter().enumerate() {
-        let group = if has_groups { groups[index] } else { Group::of(comparison) };
-        let heading = if previous == Some(group) { "" } else { group.heading() };
-        lines.push(format!("{heading:12}{comparison}"));
-        previous = Some(group);
+    for row in rows {
+        let heading = if previous == Some(row.group) { "" } else { row.group.heading() };
+        lines.push(format!("{heading:12}{row}"));
+        previous = Some(row.group);
     }
     lines
 }

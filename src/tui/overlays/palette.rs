@@ -4,15 +4,6 @@
 //! Its text field also takes a setting (`nodes=4`) and a *sentence*, which is a command for manual
 //! mode (`n2 times out`). In that mode the clock is stopped, and the user directs each event.
 //! This module has the palette's state and its search, and `palette_drawing` draws it.
-//!
-//! `Item` is public and cannot get new fields, so some kinds of item are encoded in its old ones:
-//!
-//! | Kind of item | `action` | Identified by |
-//! |---|---|---|
-//! | Setting | `Action::Compare` | `key` is `SETTING` |
-//! | Command that has no `Action` | `Action::Palette` | `name` |
-//! | Entry of the home screen | `Action::Home` | `name`, and its kind in `key` |
-//! | Lesson or scenario file | `Action::Listed` | The index into `home_entries` |
 
 use std::borrow::Cow;
 
@@ -29,9 +20,8 @@ use crate::lessons::{LESSONS, glossary};
 use crate::sim::Address;
 use crate::sim::script::Sentence;
 use crate::tui::home::places;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
-use crate::tui::input::{Code, Key, action, type_into};
+use crate::tui::input::{Code, Key, command_names, fault_keys, type_into};
 use crate::tui::lab::setting_form::Entry;
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen_context::{Context, SearchEntry};
@@ -41,21 +31,28 @@ use crate::tui::widgets::theme::THEMES;
 const QUERY_MAX: usize = 64;
 /// The most settings among the results of an ordinary search.
 const SETTINGS_MAX: usize = 8;
-/// The `Item::key` of a setting.
-const SETTING: &str = "setting";
 /// The number of results that a paging key skips.
 const PAGE_ROWS: usize = 10;
 pub(crate) const NO_MATCH: &str = "No matches.";
 
+/// What choosing an entry of the palette does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Choice {
+    Command(Command),
+    /// Asks for a value of the setting that the entry names.
+    Setting,
+    /// Opens the home screen's entry with this index.
+    Place(usize),
+}
+
 /// An entry in the palette.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Item {
-    /// The action performed when this palette entry is chosen.
-    pub action: Action,
+    pub choice: Choice,
     /// The entry's display name. A scenario's name is prefixed with its protocol, unless it already
     /// starts with the protocol.
     pub name: String,
-    /// The key or key sequence bound to the entry's action. Empty if there is none.
+    /// The first column: the keys of a command, or else the kind of entry. It may be empty.
     pub key: String,
     /// Why the entry's action is unavailable, or `None` if it is available.
     pub reason: Option<&'static str>,
@@ -94,11 +91,6 @@ impl Palette {
         // node or client, or matches no item. The palette then shows what is wrong with it.
         let has_address = text.split_whitespace().any(|word| word.parse::<Address>().is_ok());
         context.front.scope() == Scope::Manual && (has_address || self.found.is_empty())
-    }
-
-    /// Opens the palette with every item listed.
-    pub(crate) fn open(context: &Context<'_>) -> Palette {
-        Palette { input: Input::default(), found: search(context, ""), selected: 0 }
     }
 
     /// Handles a key press in the palette, and returns what the application should do.
@@ -147,18 +139,17 @@ pub(crate) enum PaletteRequest {
 }
 
 impl Item {
-    /// Creates an item that has no key and is always available.
-    fn named(action: Action, name: String) -> Item {
-        Item { action, name, key: String::new(), reason: None }
+    /// Creates an item that is always available, and shows its kind in place of a key.
+    fn of_kind(kind: &str, choice: Choice, name: String) -> Item {
+        Item { choice, name, key: kind.to_owned(), reason: None }
     }
 
     pub(crate) fn of_setting(setting: &Setting) -> Item {
-        let name = setting.name.clone();
-        Item { action: Action::Compare, name, key: SETTING.to_owned(), reason: None }
+        Item::of_kind("setting", Choice::Setting, setting.name.clone())
     }
 
     pub(crate) fn is_setting(&self) -> bool {
-        self.action == Action::Compare && self.key == SETTING
+        self.choice == Choice::Setting
     }
 
     pub(super) fn setting<'a>(&self, context: &Context<'a>) -> Option<&'a Setting> {
@@ -166,35 +157,24 @@ impl Item {
         if self.is_setting() { form.settings.named(&self.name) } else { None }
     }
 
-    /// Returns the command that the item stands for. A command that has no `Action` is looked up by
-    /// the name that it has in a keymap file.
-    pub(crate) fn command(&self) -> Command {
-        if self.action == Action::Palette
-            && let Some(command) = Command::find(&self.name)
-        {
-            return command;
-        }
-        self.action.into()
+    /// Returns the home screen's entry that the item opens.
+    pub(super) fn place(&self, context: &Context<'_>) -> Option<SearchEntry> {
+        let Choice::Place(index) = self.choice else { return None };
+        home_screen_entries(context).iter().find(|place| place.index == index).cloned()
     }
 
-    /// Returns the home screen's entry that the item opens. Such an item is listed as
-    /// `Action::Home`.
-    pub(crate) fn place(&self, context: &Context<'_>) -> Option<SearchEntry> {
-        if self.action != Action::Home {
-            return None;
-        }
-        let all = home_screen_entries(context);
-        all.iter().find(|place| place.name == self.name && place.kind == self.key).cloned()
+    /// Returns the id by which a keymap binds the item's command, if it can.
+    fn command_id(&self) -> Option<&'static str> {
+        let Choice::Command(command) = self.choice else { return None };
+        let definition = command.definition();
+        (definition.command == command).then_some(definition.id)
     }
 
-    /// Lists the names that the item's command had in earlier releases.
+    /// Lists the other names of the item's command.
     pub(super) fn former_names(&self) -> impl Iterator<Item = &'static str> {
-        let entry = self.action.entry().filter(|entry| entry.name == self.name);
-        let action_id = entry.map(|entry| entry.id);
-        action::FORMER_NAMES
-            .iter()
-            .filter(move |(_, id)| Some(*id) == action_id)
-            .map(|(name, _)| *name)
+        let command_id = self.command_id();
+        let names = command_names::FORMER_NAMES.iter();
+        names.filter(move |(_, id)| Some(*id) == command_id).map(|(name, _)| *name)
     }
 
     /// Returns the title of a built-in lesson, by which it is shown and found.
@@ -212,12 +192,13 @@ impl Item {
 
     /// Returns the lesson or scenario file that the item opens.
     pub(super) fn file<'a>(&self, context: &Context<'a>) -> Option<&'a HomeEntry> {
-        let Action::Listed(index) = self.action else { return None };
+        let Choice::Command(Command::Listed(index)) = self.choice else { return None };
         context.home_entries.get(index)
     }
 
     pub(super) fn term(&self) -> Option<&'static Term> {
-        if let Action::Term(index) = self.action { glossary::terms().nth(index) } else { None }
+        let Choice::Command(Command::Term(index)) = self.choice else { return None };
+        glossary::terms().nth(index)
     }
 }
 
@@ -233,19 +214,26 @@ pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
         items.extend(fault_items(context));
     }
     for (index, (name, _)) in THEMES.iter().enumerate() {
-        items.push(Item::named(Action::Themed(index), format!("{name} theme")));
+        items.push(Item::of_kind(
+            "",
+            Choice::Command(Command::Themed(index)),
+            format!("{name} theme"),
+        ));
     }
     for (index, term) in glossary::terms().enumerate() {
-        items.push(Item::named(Action::Term(index), term.name.clone()));
+        items.push(Item::of_kind("term", Choice::Command(Command::Term(index)), term.name.clone()));
     }
     for place in home_screen_entries(context).iter() {
-        let item = Item::named(Action::Home, place.name.clone());
-        items.push(Item { key: place.kind.to_owned(), ..item });
+        items.push(Item::of_kind(place.kind, Choice::Place(place.index), place.name.clone()));
     }
     for (index, file) in context.home_entries.iter().enumerate() {
-        if file.kind != EntryKind::Replay {
-            items.push(Item::named(Action::Listed(index), searchable_name(file)));
-        }
+        let kind = match file.kind {
+            EntryKind::Lesson => "lesson",
+            EntryKind::Scenario => "scenario",
+            EntryKind::Replay => continue,
+        };
+        let choice = Choice::Command(Command::Listed(index));
+        items.push(Item::of_kind(kind, choice, searchable_name(file)));
     }
     items
 }
@@ -261,7 +249,7 @@ fn command_items(context: &Context<'_>) -> Vec<Item> {
         let is_in_lab = context.front.scope() == Scope::Lab && command.applies_in(Scope::Lab);
         if is_usable || is_in_lab {
             items.push(Item {
-                action: command.as_released().unwrap_or(Action::Palette),
+                choice: Choice::Command(command),
                 name: definition.name.to_owned(),
                 key: context.hints().name(command),
                 reason,
@@ -276,14 +264,14 @@ fn fault_items(context: &Context<'_>) -> Vec<Item> {
     let scenario = context.lab.map(|lab| lab.session().scenario());
     let mut items = Vec::new();
     for digit in '1'..='9' {
-        for (class, variant) in action::menu_variants(digit, scenario) {
-            let action = Action::Inject(class.digit, variant.letter);
-            let class_key = context.keymap.key(Action::Class(class.digit));
+        for (class, variant) in fault_keys::menu_variants(digit, scenario) {
+            let command = Command::Inject(class.digit, variant.letter);
+            let class_key = context.keymap.key(Command::Class(class.digit));
             items.push(Item {
-                action,
+                choice: Choice::Command(command),
                 name: format!("{}: {}", class.title(), variant.title()),
                 key: format!("{class_key} {}", variant.letter),
-                reason: Command::from(action).unavailable_reason(context),
+                reason: command.unavailable_reason(context),
             });
         }
     }
@@ -292,10 +280,10 @@ fn fault_items(context: &Context<'_>) -> Vec<Item> {
 
 /// Returns a file's name. That of a scenario always begins with its protocol.
 fn searchable_name(file: &HomeEntry) -> String {
-    if file.kind == EntryKind::Scenario && !file.name.starts_with(file.protocol) {
-        return format!("{} {}", file.protocol, file.name);
+    match file.protocol {
+        Some(protocol) if !file.name.starts_with(protocol) => format!("{protocol} {}", file.name),
+        _ => file.name.clone(),
     }
-    file.name.clone()
 }
 
 /// Returns the matches for `query`, best first: exact matches (available actions, then glossary
@@ -357,7 +345,7 @@ enum Category {
 
 impl Category {
     fn of(item: &Item) -> Category {
-        if matches!(item.action, Action::Listed(_)) {
+        if matches!(item.choice, Choice::Command(Command::Listed(_))) {
             Category::File
         } else if item.term().is_some() {
             Category::Term
@@ -403,8 +391,8 @@ impl Search<'_> {
             };
         }
 
-        let is_available_action =
-            item.action.entry().is_some() && item.reason.is_none() && !item.is_setting();
+        let is_action = item.command_id().is_some() || matches!(item.choice, Choice::Place(_));
+        let is_available_action = is_action && item.reason.is_none();
         let title = item.lesson_title(self.context);
         if is_available_action && (is_query(&item.name) || item.former_names().any(is_query)) {
             Closeness::ExactAction
@@ -426,20 +414,20 @@ impl Search<'_> {
 mod tests {
     use super::*;
     use crate::faults::FAULTS;
-    use crate::tui::app::controllers::palette_keys::{find, items};
+    use crate::tui::app::controllers::palette_keys::find;
     use crate::tui::app::state::State;
     use crate::tui::screen_context::startup_options::{HomeEntry, Options, Start};
 
     #[test]
     fn a_part_of_a_name_finds_the_action_and_its_key() {
-        let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+        let mut state = State::new(Start::Home, Options::default());
         state.open_first_run();
         let first = |query: &str| find(&state, query).into_iter().next().expect("something");
         assert_eq!(
             (first("paus").name.as_str(), first("run pau").key.as_str()),
             ("run or pause", "Space")
         );
-        assert_eq!(first("prev mile").action, Action::PreviousMilestone);
+        assert_eq!(first("prev mile").choice, Choice::Command(Command::PreviousMilestone));
         assert!(find(&state, "zzzz").is_empty());
     }
 
@@ -448,10 +436,11 @@ mod tests {
         let listed = |name: &str, protocol| HomeEntry {
             kind: EntryKind::Scenario,
             name: name.to_owned(),
-            protocol,
+            protocol: Some(protocol),
+            status: None,
             description: String::new(),
         };
-        let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+        let mut state = State::new(Start::Home, Options::default());
         state.home.listed = Some(vec![listed("leader-crash", "raft"), listed("pbft-s1", "pbft")]);
         // Search twice, first without an open run and then with one. An open run makes the fault
         // actions available, which could change the ranking.
@@ -462,7 +451,7 @@ mod tests {
             for (query, rank, place) in [("raft", 1, 0), ("leader-cr", 0, 0), ("pbft", 1, 1)] {
                 let mut found = find(&state, query);
                 found.retain(|item| item.place(&state.context()).is_none());
-                assert_eq!(found[rank].action, Action::Listed(place), "{query}");
+                assert_eq!(found[rank].choice, Choice::Command(Command::Listed(place)), "{query}");
             }
             state.open_first_run();
         }
@@ -470,11 +459,11 @@ mod tests {
 
     #[test]
     fn every_variant_of_every_fault_is_offered() {
-        let state = State::new(Start::Home, Options::default()).expect("the standard keys");
+        let state = State::new(Start::Home, Options::default());
         for class in FAULTS {
             for variant in class.variants {
-                let wanted = Action::Inject(class.digit, variant.letter);
-                assert!(items(&state).iter().any(|item| item.action == wanted));
+                let wanted = Choice::Command(Command::Inject(class.digit, variant.letter));
+                assert!(all_items(&state.context()).iter().any(|item| item.choice == wanted));
             }
         }
     }

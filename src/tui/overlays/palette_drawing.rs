@@ -15,11 +15,11 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Margin, Position, Rect};
 
-use super::palette::{Item, NO_MATCH, Palette};
-use crate::tui::input::action::{self, Action};
+use super::palette::{Choice, Item, NO_MATCH, Palette};
 use crate::tui::input::command::{Command, Scope};
+use crate::tui::input::fault_keys;
 use crate::tui::lab::setting_form::{self, Entry};
-use crate::tui::screen_context::startup_options::EntryKind;
+use crate::tui::screen_context::startup_options::HomeEntry;
 use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
@@ -188,15 +188,9 @@ fn draw_item(context: &Context<'_>, item: &Item, is_selected: bool, area: Rect, 
 
 /// Formats one row of the list: the item's key or kind, its name, and a summary if there is room.
 fn item_line(context: &Context<'_>, item: &Item, width: u16) -> String {
-    let is_lesson = item.file(context).is_some_and(|file| file.kind == EntryKind::Lesson);
-    let kind = match item.action {
-        Action::Term(_) => "term",
-        Action::Listed(_) if is_lesson => "lesson",
-        Action::Listed(_) => "scenario",
-        _ => &item.key,
-    };
-    if let Some(scenario) = item.scenario(context) {
-        return format!("{kind:<9} {}: {}", scenario.protocol, scenario.description);
+    let kind = &item.key;
+    if let Some(HomeEntry { protocol: Some(protocol), description, .. }) = item.scenario(context) {
+        return format!("{kind:<9} {protocol}: {description}");
     }
 
     let text = format!("{kind:<9} {}", item.lesson_title(context).unwrap_or(&item.name));
@@ -235,21 +229,23 @@ fn item_details<'a>(context: &Context<'a>, item: &Item, width: u16) -> Prose<'a>
 
 /// Returns a term's definition, or the description of any other item.
 fn summary(context: &Context<'_>, item: &Item) -> String {
-    if let Some(place) = item.place(context) {
-        return place.description;
-    }
-    if item.is_setting() {
-        return "Asks for a new value, and compares this run with the changed one.".to_owned();
-    }
-    let summary = match item.action {
-        Action::Term(_) => item.term().map_or("", |term| &term.definition),
-        Action::Listed(_) => item.file(context).map_or("", |file| &file.description),
-        Action::Inject(digit, letter) => {
-            let scenario = context.lab.map(|lab| lab.session().scenario());
-            action::offered_variant(digit, letter, scenario).map_or("", |variant| variant.summary)
+    let command = match item.choice {
+        Choice::Command(command) => command,
+        Choice::Place(_) => return item.place(context).map_or_default(|place| place.description),
+        Choice::Setting => {
+            return "Asks for a new value, and compares this run with the changed one.".to_owned();
         }
-        Action::Themed(_) => "Switches to this colour theme.",
-        _ => command_summary(context, item.command()),
+    };
+    let summary = match command {
+        Command::Term(_) => item.term().map_or("", |term| &term.definition),
+        Command::Listed(_) => item.file(context).map_or("", |file| &file.description),
+        Command::Inject(digit, letter) => {
+            let scenario = context.lab.map(|lab| lab.session().scenario());
+            fault_keys::offered_variant(digit, letter, scenario)
+                .map_or("", |variant| variant.summary)
+        }
+        Command::Themed(_) => "Switches to this colour theme.",
+        _ => command_summary(context, command),
     };
     summary.to_owned()
 }

@@ -175,8 +175,8 @@ impl Commands for ProtocolMenu {
     fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
         vec![
             Offer::new(&UP_DOWN, "move", "Moves the selection."),
-            Offer::new(&[Command::OPEN], "choose", "Chooses the selected item."),
-            Offer::new(&[Command::BACK], "back", "Closes the menu."),
+            Offer::new(&[Command::Open], "choose", "Chooses the selected item."),
+            Offer::new(&[Command::Back], "back", "Closes the menu."),
         ]
     }
 }
@@ -194,8 +194,8 @@ impl Screen for ProtocolMenu {
         match command {
             Command::UP => self.scroll_by(-1, context),
             Command::DOWN => self.scroll_by(1, context),
-            Command::OPEN => return Some(self.choose(self.selected, context.lab)),
-            Command::BACK => return Some(vec![Request::Close]),
+            Command::Open => return Some(self.choose(self.selected, context.lab)),
+            Command::Back => return Some(vec![Request::Close]),
             _ => return None,
         }
         Some(Vec::new())

@@ -6,7 +6,7 @@
 use itertools::Itertools;
 
 use crate::english;
-use crate::tui::input::action::{Action, TALK_ACTIONS, TalkAction};
+use crate::tui::input::command::TalkAction;
 use crate::tui::input::command::{ARROWS, CLASSES, Command, Scope};
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
@@ -53,12 +53,13 @@ pub(super) fn of(context: &Context<'_>) -> Vec<HelpSection> {
 }
 
 fn slide_offers() -> Vec<Offer> {
-    let mut offers: Vec<Offer> = TALK_ACTIONS
-        .iter()
-        .filter(|entry| entry.action != Action::Talk(TalkAction::Experiment))
-        .map(|entry| Offer::of(entry.action, entry.name))
+    let mut offers: Vec<Offer> = Command::definitions()
+        .filter(|definition| {
+            matches!(definition.command, Command::Talk(action) if action != TalkAction::Experiment)
+        })
+        .map(|definition| Offer::of(definition.command, definition.name))
         .collect();
-    offers.push(Offer::of(Action::Compare, "what if"));
+    offers.push(Offer::of(Command::Compare, "what if"));
     offers
 }
 
@@ -81,11 +82,11 @@ fn exercise_section(context: &Context<'_>, lab: &Lab, lesson: &LessonController)
 /// Lists the commands that every screen has, with "quit" last.
 fn common_offers(context: &Context<'_>) -> Vec<Offer> {
     let mut offers = context.common_offers();
-    offers.retain(|offer| offer.commands != [Command::QUIT]);
+    offers.retain(|offer| offer.commands != [Command::Quit]);
     // Leave "quit" out on a board (a reference screen, such as the list of failure classes), where
     // its key only closes that screen.
     if !matches!(context.front, Front::Board(_)) {
-        offers.push(Offer::of(Command::QUIT, "quit"));
+        offers.push(Offer::of(Command::Quit, "quit"));
     }
     offers
 }

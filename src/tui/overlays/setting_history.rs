@@ -19,8 +19,6 @@ struct Recalled {
 }
 
 impl SettingHistory {
-    pub const EMPTY: SettingHistory = SettingHistory { entries: Vec::new(), recalled: None };
-
     pub const fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }

@@ -74,7 +74,7 @@ mod tests {
     use crate::tui::app;
     use crate::tui::app::draw;
     use crate::tui::app::state::State;
-    use crate::tui::input::action::Action;
+    use crate::tui::input::command::Command;
     use crate::tui::input::{Code, Event, Mouse};
     use crate::tui::screen_context::startup_options::{Options, Start};
 
@@ -84,9 +84,9 @@ mod tests {
             Ok(Shared { token: Replay::of(session).to_token(), file: Some("kept.ron".to_owned()) })
         };
         let options = Options { share, ..Options::default() };
-        let mut state = State::new(Start::Home, options).expect("the standard keys");
+        let mut state = State::new(Start::Home, options);
         state.open_first_run();
-        app::update(&mut state, Action::Share);
+        app::perform(&mut state, Command::Share);
         app::input(&mut state, Event::Mouse(Mouse::Press, Position::new(3, 23)));
         app::input(&mut state, Code::Down);
         for (width, height) in [(80, 24), (200, 60), (130, 13), (60, 20)] {

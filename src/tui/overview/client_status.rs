@@ -12,7 +12,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use crate::incidents::builtin_summaries::Incident;
+use crate::incidents;
 use crate::lab::MilestoneEvent;
 use crate::lab::session::request_log::Status;
 use crate::lab::text::fault_descriptions::names;
@@ -90,7 +90,7 @@ fn open_requests_status(summary: &RunSummary<'_>, client: Address) -> Option<Cli
 
     // Omit the waiting time when replaying a real incident. The replay's clock is scaled, so that
     // time would be misleading.
-    let text = match Incident::of(summary.session().scenario()) {
+    let text = match incidents::of(summary.session().scenario()) {
         Some(_) => brief.clone(),
         None => format!("{brief}, up to {}", format_duration(summary.ago(oldest.called_at))),
     };

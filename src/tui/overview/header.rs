@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::summary::RunSummary;
 use super::{Controls, Picture};
-use crate::incidents::builtin_summaries::Incident;
+use crate::incidents;
 use crate::lab::Session;
 use crate::tui::views::cluster_title;
 use crate::tui::views::view_inputs::ViewOptions;
@@ -78,9 +78,9 @@ fn status_fields(session: &Session, controls: &Controls<'_>, width: u16) -> Span
     }
 
     let now = session.clock();
-    if let Some(incident) = Incident::of(session.scenario()) {
+    if let Some(incident) = incidents::of(session.scenario()) {
         fields.push((StyleRole::Muted, incident.date(now)));
-        fields.push((StyleRole::Text, format!("{} UTC", incident.clock(now))));
+        fields.push((StyleRole::Text, format!("{} UTC", incident.time_of_day(now))));
     } else {
         fields.push((StyleRole::Text, format!("t = {}", instant(now))));
     }

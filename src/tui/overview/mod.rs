@@ -44,7 +44,7 @@ use ratatui::layout::{Margin, Rect};
 use summary::RunSummary;
 use talk_slides::caption::Card;
 
-use super::input::action::Action;
+use super::input::command::Command;
 use super::input::keymap::Keymap;
 use super::views::sequence_diagram;
 use super::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
@@ -244,7 +244,7 @@ fn draw_services_body(
         let key = if controls.is_in_talk() {
             String::new()
         } else {
-            controls.keymap.key(Action::ServiceLevels)
+            controls.keymap.key(Command::ServiceLevels)
         };
         service_levels::draw_summary(levels, &key, options, last_row, buf);
     } else {

@@ -27,7 +27,7 @@ use super::{
     lane_chart, request_totals,
 };
 use crate::english;
-use crate::incidents::builtin_summaries::Incident;
+use crate::incidents;
 use crate::lab::session::lockstep_comparison::Divergence;
 use crate::lab::text::fault_descriptions;
 use crate::lab::text::trace_record::{Tense, sentence};
@@ -98,8 +98,8 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
         return format!("{subject} are identical so far ({events}).");
     };
 
-    let time = match Incident::of(session.scenario()) {
-        Some(incident) => format!("{} UTC", incident.clock(divergence.at)),
+    let time = match incidents::of(session.scenario()) {
+        Some(incident) => format!("{} UTC", incident.time_of_day(divergence.at)),
         None => instant(divergence.at),
     };
     let after = if common.events == 0 { String::new() } else { format!(", after {events}") };

@@ -196,12 +196,12 @@ impl ExamResult {
     /// or the last question returns to the score.
     fn handle_on_question(&mut self, command: Command, index: usize) -> Option<Vec<Request>> {
         match command {
-            Command::OPEN | Command::RIGHT => self.show_question(index + 1),
+            Command::Open | Command::RIGHT => self.show_question(index + 1),
             Command::LEFT | Command::StepBack => match index.checked_sub(1) {
                 Some(previous) => self.show_question(previous),
                 None => self.show_score(),
             },
-            Command::BACK => self.show_score(),
+            Command::Back => self.show_score(),
             _ => return None,
         }
         Some(Vec::new())
@@ -209,16 +209,16 @@ impl ExamResult {
 
     fn handle_on_score(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         match command {
-            Command::BACK | Command::StepBack => return Some(vec![Request::Close]),
+            Command::Back | Command::StepBack => return Some(vec![Request::Close]),
             // Once the course is complete, Enter leads on to practice, and only the right arrow
             // opens the missed questions.
-            Command::OPEN if self.is_complete => {
+            Command::Open if self.is_complete => {
                 return Some(vec![Request::Close, Request::PracticeList]);
             }
             Command::RIGHT if self.missed.is_empty() => {
                 return Some(say("You missed no question."));
             }
-            Command::OPEN | Command::RIGHT => self.show_question(0),
+            Command::Open | Command::RIGHT => self.show_question(0),
             Command::RestartStep => return Some(vec![Request::Close, Request::SitExam]),
             Command::UP => self.scroll_by(-1, context),
             Command::DOWN => self.scroll_by(1, context),
@@ -301,25 +301,25 @@ impl Commands for ExamResult {
         if self.shown.is_some() {
             return vec![
                 Offer::new(
-                    &[Command::OPEN],
+                    &[Command::Open],
                     "next",
                     "Shows the next missed question, or the score.",
                 ),
                 Offer::new(&LEFT_RIGHT, "missed questions", "Shows another missed question."),
-                Offer::new(&[Command::BACK], "leave", "Returns to the score."),
+                Offer::new(&[Command::Back], "leave", "Returns to the score."),
             ];
         }
         let mut offers = Vec::new();
         if self.is_complete {
             // A brief is an exercise in which the learner designs a system.
             offers.push(Offer::new(
-                &[Command::OPEN],
+                &[Command::Open],
                 "practice",
                 "Lists the cases and the briefs.",
             ));
         }
         if !self.missed.is_empty() {
-            let key = if self.is_complete { Command::RIGHT } else { Command::OPEN };
+            let key = if self.is_complete { Command::RIGHT } else { Command::Open };
             offers.push(Offer::new(&[key], "missed questions", "Shows each with its picture."));
         }
         let again = if self.has_open_attempt { "resume your new attempt" } else { "new attempt" };

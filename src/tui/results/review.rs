@@ -71,7 +71,7 @@ impl Screen for ReviewResult {
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         match command {
-            Command::OPEN | Command::BACK | Command::StepBack => return Some(vec![Request::Close]),
+            Command::Open | Command::Back | Command::StepBack => return Some(vec![Request::Close]),
             Command::UP => self.scroll_by(-1, context),
             Command::DOWN => self.scroll_by(1, context),
             _ => return None,
@@ -106,6 +106,6 @@ impl Commands for ReviewResult {
     }
 
     fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
-        vec![Offer::new(&[Command::OPEN], "done", "Goes to the home screen.")]
+        vec![Offer::new(&[Command::Open], "done", "Goes to the home screen.")]
     }
 }

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+pub(crate) use super::startup_options::LessonStatus;
 use super::startup_options::{EntryKind, HomeEntry, Start};
 use crate::english;
 use crate::incidents;
@@ -24,33 +25,7 @@ use crate::{lessons, talks};
 /// The name of the home screen entry that starts a review of the lesson questions that are due.
 pub(crate) const REVIEW_ENTRY: &str = "review";
 
-/// The user's progress in a lesson.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum LessonStatus {
-    Done,
-    Started,
-    /// Every attempt has ended below the pass mark.
-    Failed,
-    /// The lesson is the first one in the course that the user has not started.
-    Next,
-    /// The lesson is not started, and is not the next one.
-    #[default]
-    NotStarted,
-}
-
 impl LessonStatus {
-    /// Returns the string that encodes this status in a home screen entry. It is stored in
-    /// [`HomeEntry::protocol`], which lessons do not otherwise use.
-    const fn id(self) -> &'static str {
-        match self {
-            LessonStatus::Done => "done",
-            LessonStatus::Started => "started",
-            LessonStatus::Failed => "failed",
-            LessonStatus::Next => "next",
-            LessonStatus::NotStarted => "",
-        }
-    }
-
     /// Returns whether the user has begun the lesson without passing it, or is ready for it.
     pub(crate) const fn is_unfinished(self) -> bool {
         matches!(self, LessonStatus::Started | LessonStatus::Failed | LessonStatus::Next)
@@ -67,7 +42,7 @@ impl LessonStatus {
             LessonStatus::NotStarted => "",
         };
         let line = format!("{question} ({minutes} min{status})");
-        Some(HomeEntry { protocol: self.id(), ..lesson_entry(name, line) })
+        Some(HomeEntry { status: Some(self), ..lesson_entry(name, line) })
     }
 
     /// Returns the user's progress on the short path, which is the 30-minute introduction.
@@ -79,18 +54,16 @@ impl LessonStatus {
             _ => LessonStatus::NotStarted,
         }
     }
-
-    /// Reads the user's progress status from a lesson's home screen entry.
-    pub(crate) fn from_entry(listed: &HomeEntry) -> LessonStatus {
-        [LessonStatus::Done, LessonStatus::Started, LessonStatus::Failed, LessonStatus::Next]
-            .into_iter()
-            .find(|status| status.id() == listed.protocol)
-            .unwrap_or(LessonStatus::NotStarted)
-    }
 }
 
 fn lesson_entry(name: &str, description: String) -> HomeEntry {
-    HomeEntry { kind: EntryKind::Lesson, name: name.to_owned(), protocol: "", description }
+    HomeEntry {
+        kind: EntryKind::Lesson,
+        name: name.to_owned(),
+        protocol: None,
+        status: None,
+        description,
+    }
 }
 
 /// Lists the lessons with the user's progress, preceded by a review entry if any questions are due.
@@ -214,7 +187,8 @@ pub fn scenarios() -> Vec<HomeEntry> {
         .map(|(name, title, protocol)| HomeEntry {
             kind: EntryKind::Scenario,
             name: name.to_owned(),
-            protocol: protocol.name,
+            protocol: Some(protocol.name),
+            status: None,
             description: title.to_owned(),
         })
         .collect()

@@ -3,7 +3,7 @@
 //! Whether each works, its label and its description depend on the screen in front. An `Offer` is a
 //! command as a screen lists it, with those two texts.
 //!
-//! `Front` names the screen that the user sees. `Command::BACK` is Esc, which leaves a screen,
+//! `Front` names the screen that the user sees. `Command::Back` is Esc, which leaves a screen,
 //! whereas `Command::StepBack` goes back one step within it.
 
 use super::Context;
@@ -15,11 +15,11 @@ use crate::tui::screen_context::{manual_offers, run_offers};
 /// The common commands with their labels, in the order of every footer.
 const COMMON: [(Command, &str); 6] = [
     (Command::StepBack, "back"),
-    (Command::BACK, "leave"),
+    (Command::Back, "leave"),
     (Command::OpenLab, "lab"),
     (Command::Glossary, "glossary"),
-    (Command::PALETTE, "search"),
-    (Command::HELP, "help"),
+    (Command::Palette, "search"),
+    (Command::Help, "help"),
 ];
 
 pub(crate) fn is_common(command: Command) -> bool {
@@ -59,8 +59,8 @@ impl Context<'_> {
             }
         }
         // A screen that Esc does not leave names the key that quits.
-        if !self.has_common(Command::BACK) {
-            offers.push(self.common_offer(Command::QUIT, "quit", &screen_offers));
+        if !self.has_common(Command::Back) {
+            offers.push(self.common_offer(Command::Quit, "quit", &screen_offers));
         }
         offers
     }
@@ -93,9 +93,9 @@ impl Context<'_> {
     /// Returns whether the screen in front lists a common command.
     fn has_common(&self, command: Command) -> bool {
         match (self.front, command) {
-            (Front::Home, Command::StepBack | Command::BACK) => self.is_in_home_list,
+            (Front::Home, Command::StepBack | Command::Back) => self.is_in_home_list,
             // Some presentation remotes send Esc, so it must not leave the talk.
-            (Front::Slide(..), Command::BACK) => false,
+            (Front::Slide(..), Command::Back) => false,
             (Front::Screen(screen), Command::OpenLab) => screen.allows_lab(),
             (Front::Exercise(_, lesson), Command::StepBack | Command::OpenLab) => {
                 lesson.offers(command)
@@ -112,8 +112,8 @@ impl Context<'_> {
     fn describe(&self, command: Command) -> Option<&'static str> {
         Some(match (self.front, command) {
             (Front::Home, Command::OpenLab) => "Opens the lab.",
-            (Front::Home, Command::BACK) => "Closes this list.",
-            (Front::Explanation(_), Command::BACK) => "Closes the explanation.",
+            (Front::Home, Command::Back) => "Closes this list.",
+            (Front::Explanation(_), Command::Back) => "Closes the explanation.",
             (Front::Slide(..), Command::StepBack) => "Goes back in the talk.",
             (Front::Slide(..), Command::OpenLab) => "Opens this slide's run in the lab.",
             (Front::Incident(_), Command::OpenLab) => "Opens this outage's services in the lab.",

@@ -23,12 +23,12 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The common commands that get room after help and the screen's needed keys, most important first.
 const COMMON_BY_PRIORITY: [Command; 6] = [
-    Command::BACK,
-    Command::QUIT,
+    Command::Back,
+    Command::Quit,
     Command::OpenLab,
     Command::StepBack,
     Command::Glossary,
-    Command::PALETTE,
+    Command::Palette,
 ];
 
 pub(crate) struct Footer {
@@ -105,7 +105,7 @@ impl Footer {
 
         let mut indices = Vec::new();
         // Help comes first, because it lists the keys that are left out.
-        indices.extend(index_of(Command::HELP));
+        indices.extend(index_of(Command::Help));
         indices.extend(0..first_optional);
         indices.extend(COMMON_BY_PRIORITY.into_iter().filter_map(index_of));
         indices.extend(first_optional..first_common);
@@ -140,7 +140,7 @@ impl Footer {
     fn essential_width(&self) -> usize {
         self.common
             .iter()
-            .filter(|key| key.command == Command::HELP || key.command == Command::BACK)
+            .filter(|key| key.command == Command::Help || key.command == Command::Back)
             .map(|key| columns(&key.hint))
             .sum()
     }

@@ -116,7 +116,7 @@ impl<'a, 'b> Frame<'a, 'b> {
 
     /// Returns the key that continues, highlighted, with its label.
     pub fn main_key(&self, label: &str) -> Row<'a> {
-        let key = format!(" {} ", self.hints.name(Command::OPEN));
+        let key = format!(" {} ", self.hints.name(Command::Open));
         let mut row = self.row();
         row.add_key((StyleRole::Selection, &key), (StyleRole::Title, label));
         row.say(StyleRole::Text, "  ")

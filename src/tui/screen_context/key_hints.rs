@@ -11,7 +11,7 @@ use super::screen::Offer;
 use crate::faults::Target;
 use crate::sim::Span;
 use crate::talks::homework_grading;
-use crate::tui::input::action::{Action, TalkAction};
+use crate::tui::input::command::TalkAction;
 use crate::tui::input::command::{Command, MILESTONES, SMALLER_LARGER};
 use crate::tui::lab::Lab;
 use crate::tui::lab::build_control_hints::{key_hint, target_key_hint};
@@ -96,7 +96,7 @@ fn fault_target(lab: &Lab) -> Target {
 /// Returns the footer of the open run, or of the talk that shows it.
 pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
     if let Front::Slide(lab, presenter) = context.front {
-        let what_if = context.key_hints(&[Offer::of(Action::Compare, "what if")]);
+        let what_if = context.key_hints(&[Offer::of(Command::Compare, "what if")]);
         return Footer::new(context, presenter.hints(lab, context.keymap), what_if);
     }
 
@@ -146,7 +146,7 @@ fn main_incident_keys(context: &Context<'_>, offers: &[Offer]) -> Vec<KeyHint> {
     let mut hints = Vec::new();
     for offer in offers {
         hints.extend(offer_hint(context, offer));
-        let shows_sources = offer.commands == [Action::Details.into()];
+        let shows_sources = offer.commands == [Command::Details];
         if shows_sources {
             break;
         }
@@ -157,10 +157,10 @@ fn main_incident_keys(context: &Context<'_>, offers: &[Offer]) -> Vec<KeyHint> {
 /// Lists the keys of a comparison that has paused to show its result.
 fn comparison_result_keys(context: &Context<'_>) -> Vec<KeyHint> {
     let commands = [
-        (Action::Run.into(), "play both on"),
+        (Command::Run, "play both on"),
         (Command::OtherRun, "keep the other"),
-        (Action::Compare.into(), "change"),
-        (Action::Why.into(), "why"),
+        (Command::Compare, "change"),
+        (Command::Why, "why"),
     ];
     available_hints(context, &commands)
 }
@@ -169,7 +169,7 @@ fn comparison_result_keys(context: &Context<'_>) -> Vec<KeyHint> {
 fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
     let mut hints = available_hints(context, &relevant_commands(context, lab));
 
-    let can_inject = is_available(context, Action::Class('1').into());
+    let can_inject = is_available(context, Command::Class('1'));
     if can_inject {
         let (arrows, label) = target_key_hint(context.keymap, &fault_target(lab));
         let target_hint = (arrows, context.theme.substitute_names(label).into_owned());
@@ -182,7 +182,7 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
     // A talk's own keys take half of the row. Put the key that resumes a paused run first, so that
     // it still fits.
     if context.presenter.is_some() && !lab.running {
-        let run_key = context.hints().name(Action::Run);
+        let run_key = context.hints().name(Command::Run);
         hints.sort_by_key(|(key, _)| *key != run_key);
     }
     hints
@@ -193,37 +193,37 @@ fn relevant_commands(context: &Context<'_>, lab: &Lab) -> Vec<(Command, &'static
     let mut commands = Vec::new();
     if let Some(comparison) = lab.comparison.as_deref() {
         commands.push((Command::OtherRun, "keep the other"));
-        commands.push((Action::Compare.into(), "change"));
+        commands.push((Command::Compare, "change"));
         if comparison.has_diverged() {
-            commands.push((Command::OPEN, "go to divergence"));
+            commands.push((Command::Open, "go to divergence"));
         }
     } else if context.presenter.is_some() {
-        commands.push((Action::Compare.into(), "what if"));
+        commands.push((Command::Compare, "what if"));
     }
 
     if matches!(lab.picture, Picture::SpaceTime(_)) {
-        commands.push((Action::Picture.into(), "cluster"));
+        commands.push((Command::Picture, "cluster"));
     }
     // The run is shown as one node, client or monitor observes it.
     if lab.viewpoint.is_some() {
-        commands.push((Action::Observe.into(), "next point of view"));
+        commands.push((Command::Observe, "next point of view"));
     }
     let other_view = if lab.picture == Picture::ServiceLevels { "graph" } else { "service levels" };
-    commands.push((Action::ServiceLevels.into(), other_view));
+    commands.push((Command::ServiceLevels, other_view));
 
     // In an incident, the key for healing repairs the outage, unless something prevents that.
     match lab.repair_offer() {
-        None => commands.push((Action::Heal.into(), "heal")),
-        Some(Ok(_)) => commands.push((Action::Heal.into(), "repair")),
+        None => commands.push((Command::Heal, "heal")),
+        Some(Ok(_)) => commands.push((Command::Heal, "repair")),
         Some(Err(_)) => {}
     }
     if lab.running {
-        commands.push((Action::Run.into(), "pause"));
+        commands.push((Command::Run, "pause"));
     } else {
-        commands.push((Action::Run.into(), "run"));
-        commands.push((Action::Next.into(), "step"));
+        commands.push((Command::Run, "run"));
+        commands.push((Command::Next, "step"));
     }
-    commands.push((Action::Why.into(), "why"));
+    commands.push((Command::Why, "why"));
     if lab.faults.is_empty() {
         commands.push((Command::Manual, "manual"));
     }

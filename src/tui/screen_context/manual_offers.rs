@@ -5,7 +5,6 @@
 
 use crate::lab::assessment::Assessment;
 use crate::oracles::Finding;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, MILESTONES, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::Context;
@@ -23,23 +22,23 @@ pub(crate) fn rows(context: &Context<'_>, lab: &Lab, is_wide: bool) -> Vec<Vec<O
 
     let mut talk = Vec::new();
     if context.presenter.is_some() {
-        talk.push(Offer::new(&[Action::Again.into()], "back to the talk", "Ends the experiment."));
+        talk.push(Offer::new(&[Command::Again], "back to the talk", "Ends the experiment."));
     }
     // "Deliver all" disappears once it is pressed. Put it last in its row, so that no other key
     // moves into its place and receives a second click.
     let run = vec![Offer::new(
-        &[Action::Run.into()],
+        &[Command::Run],
         if lab.follows_script() { "play or pause" } else { "deliver all" },
         "Delivers messages until none is in flight.",
     )];
     let view = vec![Offer::new(
-        &[Action::Picture.into()],
+        &[Command::Picture],
         if lab.manual.shows_stage { "diagram" } else { "stage" },
         "Switches between the sequence diagram and the stage.",
     )];
     let steps = vec![
-        Offer::new(&[Action::Next.into()], "step", "Delivers the next message."),
-        Offer::of(Action::Switches, "mechanisms"),
+        Offer::new(&[Command::Next], "step", "Delivers the next message."),
+        Offer::of(Command::Switches, "mechanisms"),
     ];
 
     if lab.follows_script() {
@@ -59,7 +58,7 @@ fn main_offers(lab: &Lab) -> Vec<Offer> {
     }
     if lab.selected_message().is_some() {
         return vec![
-            Offer::new(&[Command::OPEN], "deliver", "Delivers the selected message."),
+            Offer::new(&[Command::Open], "deliver", "Delivers the selected message."),
             Offer::of(Command::Drop, "drop"),
             Offer::of(Command::Hold, "hold"),
             Offer::of(Command::Duplicate, "duplicate"),
@@ -70,7 +69,7 @@ fn main_offers(lab: &Lab) -> Vec<Offer> {
     // No message is selected, but a service is still processing a request.
     if lab.session().next_work(&lab.snapshot).is_some() {
         let description = "Lets the next instance finish its own work on a request.";
-        return vec![Offer::new(&[Command::OPEN], "finish the work on a request", description)];
+        return vec![Offer::new(&[Command::Open], "finish the work on a request", description)];
     }
     Vec::new()
 }
@@ -82,7 +81,7 @@ fn script_offers(lab: &Lab) -> Vec<Offer> {
     let next = if is_script_over {
         Offer::of(Command::Moment, "next textbook moment")
     } else {
-        Offer::new(&[Command::OPEN], "play the next line", "Plays one action of the script.")
+        Offer::new(&[Command::Open], "play the next line", "Plays one action of the script.")
     };
 
     let mut offers = vec![next];
@@ -116,13 +115,13 @@ fn node_offers(lab: &Lab) -> Vec<Offer> {
 fn navigation() -> Vec<Offer> {
     vec![
         Offer::new(&[Command::StepBack], "back", "Takes back the last action."),
-        Offer::of(Command::BACK, "leave"),
+        Offer::of(Command::Back, "leave"),
         Offer::new(&[Command::Manual], "run", "Starts the clock again."),
-        Offer::of(Action::Help, "help"),
-        Offer::of(Action::Compare, "what if"),
+        Offer::of(Command::Help, "help"),
+        Offer::of(Command::Compare, "what if"),
         Offer::of(Command::Glossary, "glossary"),
         Offer::new(
-            &[Command::PALETTE],
+            &[Command::Palette],
             "search or sentence",
             "Searches, or takes a sentence such as `wait 1s`.",
         ),
@@ -132,14 +131,14 @@ fn navigation() -> Vec<Offer> {
 /// Lists the offers that only a wide footer has room for.
 fn wide_footer_offers(context: &Context<'_>) -> Vec<Offer> {
     let mut offers = vec![
-        Offer::new(&[Action::Share.into()], "save", "Saves the run as a replay and as a script."),
-        Offer::of(Action::Why, "why"),
-        Offer::of(Action::Heal, "heal"),
-        Offer::of(Action::Details, "details"),
+        Offer::new(&[Command::Share], "save", "Saves the run as a replay and as a script."),
+        Offer::of(Command::Why, "why"),
+        Offer::of(Command::Heal, "heal"),
+        Offer::of(Command::Details, "details"),
         Offer::new(scroll_keys(context), "earlier messages", "Scrolls the sequence diagram."),
     ];
     if context.presenter.is_none() {
-        offers.push(Offer::of(Action::Again, "restart"));
+        offers.push(Offer::of(Command::Again, "restart"));
     }
     offers.extend([
         Offer::of(Command::ChangeProtocol, "protocol"),
@@ -153,15 +152,15 @@ pub(crate) fn refusal(lab: &Lab, command: Command) -> Option<&'static str> {
     let is_idle = !lab.running && lab.is_quiet() && !lab.has_next_line();
     match command {
         // Until the timers have run, it is not known whether a fault is masked.
-        Command::Action(Action::Why) if !has_failed(lab) => {
+        Command::Why if !has_failed(lab) => {
             Some("Nothing has failed yet. Let it run to see whether a request does.")
         }
-        Command::Action(Action::Run | Action::Next) if is_idle => Some(NO_MESSAGE),
+        Command::Run | Command::Next if is_idle => Some(NO_MESSAGE),
         _ => None,
     }
 }
 
-/// Returns whether the run has anything for `Action::Why` to explain.
+/// Returns whether the run has anything for `Command::Why` to explain.
 fn has_failed(lab: &Lab) -> bool {
     let assessment = Assessment::with_scene(lab.session(), &lab.snapshot);
     assessment.violation().is_some()

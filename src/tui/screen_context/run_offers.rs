@@ -9,7 +9,7 @@
 
 use super::screen::Offer;
 use crate::tui::incident;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::input::command::{CLASSES, MILESTONES, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page};
@@ -17,13 +17,13 @@ use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 /// Lists the keys of the detail panes, most useful first.
 pub(crate) fn of_details(lab: &Lab) -> Vec<Offer> {
     vec![
-        Offer::of(Action::Run, if lab.running { "pause" } else { "run" }),
-        Offer::of(Action::NextPane, "pane"),
-        Offer::of(Action::Zoom, "zoom"),
-        Offer::of(Action::Open, "open"),
-        Offer::of(Action::Next, "step"),
-        Offer::of(Action::Heal, "heal"),
-        Offer::of(Action::Why, "why"),
+        Offer::of(Command::Run, if lab.running { "pause" } else { "run" }),
+        Offer::of(Command::NextPane, "pane"),
+        Offer::of(Command::Zoom, "zoom"),
+        Offer::of(Command::Open, "open"),
+        Offer::of(Command::Next, "step"),
+        Offer::of(Command::Heal, "heal"),
+        Offer::of(Command::Why, "why"),
     ]
 }
 
@@ -33,9 +33,9 @@ pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
     match player.page {
         Page::WhatIfs => vec![
             Offer::new(&UP_DOWN, "choose", "Chooses a what-if."),
-            offer(Action::Run, "combine", "Ticks the what-if, to combine it with others."),
+            offer(Command::Run, "combine", "Ticks the what-if, to combine it with others."),
             offer(
-                Action::Open,
+                Command::Open,
                 "compare",
                 "Runs it beside the baseline, the unchanged simulation.",
             ),
@@ -56,23 +56,23 @@ fn of_incident_playback(lab: &Lab, player: &IncidentPlayer) -> Vec<Offer> {
     let progress = incident::progress(player, lab);
     let mut offers = Vec::new();
     if lab.is_telling_story() && !player.playhead.is_over() {
-        offers.push(offer(Action::Open, "next", "Goes on with the story."));
+        offers.push(offer(Command::Open, "next", "Goes on with the story."));
     }
     if !progress.is_over {
         let label = if lab.running { "pause" } else { "run" };
-        offers.push(offer(Action::Run, label, "Runs or pauses."));
+        offers.push(offer(Command::Run, label, "Runs or pauses."));
         offers.extend(repair_or_heal(lab));
         if !player.playhead.is_at_comparison() {
             offers.push(Offer::new(&CLASSES, "fault", "Injects a fault of that class."));
         }
     }
     if !player.incident.what_ifs.is_empty() {
-        offers.push(offer(Action::Compare, "what if", "Compares the outage with a what-if."));
+        offers.push(offer(Command::Compare, "what if", "Compares the outage with a what-if."));
     }
     if progress.has_told_a_step {
-        offers.push(offer(Action::Why, "why", "Explains the selected step."));
+        offers.push(offer(Command::Why, "why", "Explains the selected step."));
     }
-    offers.push(offer(Action::Details, "sources", "Lists the sources, and what is assumed."));
+    offers.push(offer(Command::Details, "sources", "Lists the sources, and what is assumed."));
 
     // Of the keys from here on, the footer shows at most the first.
     offers.push(Offer::new(&MILESTONES, "step", "Goes to the previous or next step."));
@@ -84,13 +84,13 @@ fn of_incident_playback(lab: &Lab, player: &IncidentPlayer) -> Vec<Offer> {
     }
     if player.incident.retold_by.is_some() {
         let description = "Compares the classes with those of another account.";
-        offers.push(offer(Action::Observe, "compare classes", description));
+        offers.push(offer(Command::Observe, "compare classes", description));
     }
     offers.extend([
-        offer(Action::GoTo, "go to", "Goes to a time of the day."),
-        offer(Action::Share, "share", "Saves the run on the screen, and shows its replay token."),
-        offer(Action::Picture, "chart", "Enlarges the chart."),
-        offer(Action::NextPane, "target", "Chooses a service for the faults on 1 to 9."),
+        offer(Command::GoTo, "go to", "Goes to a time of the day."),
+        offer(Command::Share, "share", "Saves the run on the screen, and shows its replay token."),
+        offer(Command::Picture, "chart", "Enlarges the chart."),
+        offer(Command::NextPane, "target", "Chooses a service for the faults on 1 to 9."),
     ]);
     offers
 }
@@ -98,8 +98,8 @@ fn of_incident_playback(lab: &Lab, player: &IncidentPlayer) -> Vec<Offer> {
 /// Offers the key that repairs the outage or heals a fault, if either is possible now.
 fn repair_or_heal(lab: &Lab) -> Option<Offer> {
     match lab.repair_offer() {
-        Some(Ok(_)) => Some(offer(Action::Heal, "repair", "Repairs the outage at this moment.")),
-        None if lab.has_fault() => Some(offer(Action::Heal, "heal", "Heals the latest fault.")),
+        Some(Ok(_)) => Some(offer(Command::Heal, "repair", "Repairs the outage at this moment.")),
+        None if lab.has_fault() => Some(offer(Command::Heal, "heal", "Heals the latest fault.")),
         Some(Err(_)) | None => None,
     }
 }
@@ -123,20 +123,20 @@ pub(crate) fn of_explanation(lab: &Lab) -> Vec<Offer> {
 
     let mut offers = Vec::new();
     if lab.has_reached_goal() {
-        offers.push(offer(Action::Open, "next", "Finishes the task."));
+        offers.push(offer(Command::Open, "next", "Finishes the task."));
     }
     offers.push(Offer::new(&UP_DOWN, "select", "Selects a sentence, and shows its evidence."));
     if lab.why.questions.count() > 1 {
         let description = "Goes from the steps to their causes, and to the run's other failures.";
-        offers.push(offer(Action::NextPane, "next page", description));
+        offers.push(offer(Command::NextPane, "next page", description));
     }
     if !lab.is_in_exercise() {
-        offers.push(offer(Action::Open, "go there", "Shows the run at that moment."));
+        offers.push(offer(Command::Open, "go there", "Shows the run at that moment."));
     }
-    offers.push(offer(Action::Details, "details", "Shows the counts and times."));
+    offers.push(offer(Command::Details, "details", "Shows the counts and times."));
     offers
 }
 
-fn offer(action: Action, label: &'static str, description: &'static str) -> Offer {
-    Offer::new(&[action.into()], label, description)
+fn offer(action: Command, label: &'static str, description: &'static str) -> Offer {
+    Offer::new(&[action], label, description)
 }

@@ -35,8 +35,8 @@ impl Offer {
     }
 
     /// Offers a command with the description from its definition.
-    pub fn of(command: impl Into<Command>, label: &'static str) -> Offer {
-        let command = command.into();
+    pub fn of(command: Command, label: &'static str) -> Offer {
+        let command = command;
         Offer::new(&[command], label, command.definition().description)
     }
 }

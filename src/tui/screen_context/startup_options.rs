@@ -84,6 +84,20 @@ pub enum EntryKind {
     Replay,
 }
 
+/// The user's progress in a lesson.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum LessonStatus {
+    Done,
+    Started,
+    /// Every attempt has ended below the pass mark.
+    Failed,
+    /// The lesson is the first one in the course that the user has not started.
+    Next,
+    /// The lesson is not started, and is not the next one.
+    #[default]
+    NotStarted,
+}
+
 /// One entry on the home screen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HomeEntry {
@@ -91,9 +105,10 @@ pub struct HomeEntry {
     pub kind: EntryKind,
     /// The name by which the lesson, scenario or saved replay is opened.
     pub name: String,
-    /// For a scenario, its protocol. For a lesson, the field holds the progress status instead
-    /// (`done`, `started`, `failed` or `next`). Empty otherwise.
-    pub protocol: &'static str,
+    /// The protocol of a built-in scenario.
+    pub protocol: Option<&'static str>,
+    /// The user's progress in a built-in lesson.
+    pub status: Option<LessonStatus>,
     /// A one-line description of the entry, shown on the home screen and in the palette.
     pub description: String,
 }

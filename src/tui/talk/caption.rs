@@ -6,7 +6,7 @@
 use itertools::Itertools;
 
 use super::presenter::{Presenter, TalkMode, is_playing_to_stop};
-use crate::incidents::builtin_summaries::Incident;
+use crate::incidents;
 use crate::talks::TalkPosition;
 use crate::tui::lab::Lab;
 use crate::tui::overview::talk_slides::caption::{AnswerOption, Card};
@@ -118,7 +118,7 @@ impl Presenter {
     /// Returns the text below a comparison table: an incident's sources or, on the last slide, the
     /// homework.
     fn table_footnote(&self) -> String {
-        if let Some(incident) = self.run().and_then(|run| Incident::of(run.scenario())) {
+        if let Some(incident) = self.run().and_then(|run| incidents::of(run.scenario())) {
             let authors = incident.sources.iter().map(|source| &source.by).join(", ");
             return format!("Sources: {authors}. Undocumented details are inferred.");
         }

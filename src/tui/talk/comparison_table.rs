@@ -9,7 +9,6 @@
 use crate::english;
 use crate::incidents;
 use crate::incidents::IncidentRun;
-use crate::incidents::builtin_summaries::Incident;
 use crate::lab::Session;
 use crate::lab::assessment::State;
 use crate::sim::Instant;
@@ -37,7 +36,7 @@ enum Columns {
 impl Columns {
     fn of(runs: &[(String, Session)]) -> Columns {
         let scenarios = || runs.iter().map(|(_, session)| session.scenario());
-        if scenarios().all(|scenario| Incident::of(scenario).is_some()) {
+        if scenarios().all(|scenario| incidents::of(scenario).is_some()) {
             Columns::Incident
         } else if scenarios().all(|scenario| scenario.services().is_some()) {
             Columns::ServiceGraph
@@ -99,13 +98,13 @@ fn row(name: &str, session: &Session, columns: Columns) -> Row {
 /// headline.
 fn incident_cells(session: &Session) -> Row {
     let scenario = session.scenario();
-    let Some((summary, incident)) = Incident::of(scenario).zip(incidents::of(scenario)) else {
+    let Some(incident) = incidents::of(scenario) else {
         return Vec::new();
     };
     let run = IncidentRun::from_session(incident, session);
     // Take the first of the incident's headlines whose condition holds now, and fill in its values.
     let headline = run.case(&incident.headlines).map(|case| run.fill_template(&case.says));
-    let time = format!("{} UTC", summary.clock(session.clock()));
+    let time = format!("{} UTC", incident.time_of_day(session.clock()));
     vec![(StyleRole::Accent, time), (StyleRole::Text, headline.unwrap_or_default())]
 }
 

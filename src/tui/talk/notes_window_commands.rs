@@ -1,7 +1,7 @@
 //! The text commands that the speaker notes window sends to control a talk. Any other text is a
 //! tally of audience votes.
 
-use crate::tui::input::action::TalkAction;
+use crate::tui::input::command::TalkAction;
 
 const COMMANDS: [(TalkAction, &str); 7] = [
     (TalkAction::Next, ""),

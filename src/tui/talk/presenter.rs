@@ -21,7 +21,7 @@ use crate::sim::collections::SmallMap;
 use crate::talks::deck::{Deck, RenderedSlide};
 use crate::talks::{Run, SavedTalk, Talk, TalkPosition, TalkStep, View, Votes};
 use crate::tui::cast::motion;
-use crate::tui::input::action::TalkAction;
+use crate::tui::input::command::TalkAction;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::{Lab, PlaybackBounds};
 use crate::tui::overview::Picture;

@@ -32,7 +32,7 @@ use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::app;
 use super::app::state::State;
-use super::input::action::Action;
+use super::input::command::Command;
 use super::input::paste_detection::InputItem;
 use super::input::{Code, Event, forced_exit};
 use super::screen_context::startup_options::{Options, Start};
@@ -78,7 +78,7 @@ pub(crate) fn run_prepared(
     }
 
     install_logger();
-    let mut state = State::new(Start::Home, options)?;
+    let mut state = State::new(Start::Home, options);
     // Resuming a lesson can take seconds, so `open` defers the first screen until the event loop
     // can show progress. It runs once, but must be `FnMut`, so it takes `start` from an `Option`.
     let mut start = Some(start);
@@ -322,7 +322,7 @@ fn apply_burst(state: &mut State, text: &str) -> bool {
 fn press_leading_palette_key<'a>(state: &mut State, line: &'a str) -> &'a str {
     if !state.has_text_input()
         && let Some(first) = line.chars().next()
-        && state.keymap.action(Code::Char(first)) == Some(Action::Palette)
+        && state.keymap.lab_command(Code::Char(first)) == Some(Command::Palette)
     {
         app::input(state, Code::Char(first));
         return &line[first.len_utf8()..];

@@ -49,7 +49,7 @@ pub struct Wait {
 impl Wait {
     /// Resets the state's meter, and starts to track it.
     fn begin(state: &mut State, is_cancelable: bool) -> Wait {
-        let meter = state.app_mut().meter.get_or_insert_default().clone();
+        let meter = state.app.meter.get_or_insert_default().clone();
         meter.reset();
         Wait {
             meter,
@@ -196,8 +196,8 @@ mod tests {
     /// Presses Esc while work is blocked after `prepare`. Returns the progress line before and after
     /// the key, and whether the work counts as stopped.
     fn press_esc_after(prepare: fn(&Meter)) -> (Vec<String>, bool) {
-        let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
-        let meter = state.app_mut().meter.get_or_insert_default().clone();
+        let mut state = State::new(Start::Home, Options::default());
+        let meter = state.app.meter.get_or_insert_default().clone();
         let barrier = Barrier::new(2);
         let mut work = |_: &mut State| {
             prepare(&meter);

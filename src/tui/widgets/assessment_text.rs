@@ -5,7 +5,7 @@
 //! Details come in several lengths, longest first, so that a view can choose one that fits.
 
 use crate::english;
-use crate::incidents::builtin_summaries::Incident;
+use crate::incidents;
 use crate::lab::assessment::{
     AssessedFault, Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Noticed,
     Outage, Requests, Sign, properties,
@@ -45,8 +45,8 @@ impl Description {
 
 /// Formats a simulated time. A replay of a real incident uses the time of day: `16:30 UTC`.
 pub(crate) fn when(run: &Assessment<'_>, at: Instant) -> String {
-    let incident = Incident::of(run.session.scenario());
-    incident.map_or_else(|| instant(at), |incident| format!("{} UTC", incident.clock(at)))
+    let incident = incidents::of(run.session.scenario());
+    incident.map_or_else(|| instant(at), |incident| format!("{} UTC", incident.time_of_day(at)))
 }
 
 /// Describes an error. If it is over, its details say so.

@@ -31,7 +31,7 @@ fn talk(name: &str) -> Talk {
 
 fn start_talk(name: &str) -> State {
     let show = Presenter::new(name.to_owned(), talk(name));
-    State::new(Start::Talk(Box::new(show)), Options::default()).unwrap()
+    State::new(Start::Talk(Box::new(show)), Options::default())
 }
 
 fn press(state: &mut State, keys: &[KeyCode]) {

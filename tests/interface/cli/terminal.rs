@@ -543,7 +543,7 @@ fn random_mouse(random: &mut Xoshiro256PlusPlus) -> MouseEvent {
 fn random_events_do_not_panic() {
     for seed in share(0..4) {
         let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
-        let mut state = State::new(Start::Home, Options::default()).unwrap();
+        let mut state = State::new(Start::Home, Options::default());
         let mut screen = Terminal::new(TestBackend::new(80, 24)).unwrap();
         for count in 0..10_000 {
             let event = match random.random_range(0..20) {

@@ -18,7 +18,6 @@ use faultlab::lessons::{Progress, Tutor, lint, read_lesson};
 use faultlab::sim::Instant;
 use faultlab::talks::{SavedTalk, read_talk};
 use faultlab::tui::app::controllers::{design, on_call};
-use faultlab::tui::input::action::Action;
 use faultlab::tui::input::keymap::Keymap;
 use faultlab::tui::{Options, Start, State, app};
 
@@ -158,9 +157,9 @@ fn scenarios_and_lessons_of_the_first_release_are_read() {
 fn a_keymap_of_the_first_release_is_read() {
     let mut keymap = Keymap::default();
     keymap.change("keys.ron", include_str!("../../stored/keys.ron")).expect("it is a keymap");
-    let asks = |code| keymap.action(&KeyEvent::new(code, KeyModifiers::NONE));
-    assert_eq!(asks(KeyCode::F(1)), Some(Action::Class('1')));
-    assert_eq!(asks(KeyCode::Char('y')), Some(Action::Why));
+    let asks = |code| keymap.lab_command(&KeyEvent::new(code, KeyModifiers::NONE));
+    assert_eq!(asks(KeyCode::F(1)), Some(faultlab::tui::input::command::Command::Class('1')));
+    assert_eq!(asks(KeyCode::Char('y')), Some(Command::Why));
     assert_eq!(asks(KeyCode::Char('1')), None);
 }
 
@@ -215,7 +214,7 @@ fn stored_results_of_the_exam_of_design_and_of_on_call_are_shown() {
     let exam = load_progress("exam").expect("it is stored");
     assert_eq!((exam.finished, exam.answers.values().filter(|it| it.right).count()), (1, 2));
     let options = Options { load_progress, ..Options::default() };
-    let mut state = State::new(Start::Lesson("exam".to_owned()), options).expect("it never fails");
+    let mut state = State::new(Start::Lesson("exam".to_owned()), options);
     assert!(state.lab.as_ref().is_some_and(|lab| lab.exercise.is_some()) && state.toast.is_none());
     assert_eq!(design::open_link(&mut state, "design"), Some(Ok(())));
     assert!(text(&mut state, 80, 24).contains("✓ 32"));

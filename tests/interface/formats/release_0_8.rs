@@ -67,7 +67,7 @@ fn its_repaired_incident_opens_as_repaired() {
     // The repair is stored in the scenario, so the run has no commands.
     let session = Box::new(reopen_file_and_token("repaired-incident-", 0));
     let start = Start::Replay { session, name: String::new() };
-    let mut state = State::new(start, Options::default()).expect("the standard keys");
+    let mut state = State::new(start, Options::default());
     app::tick(&mut state, 0, &mut || false);
     let screen = text(&mut state, 120, 36);
     assert!(screen.contains("reconnect the backbone at 16:02"), "{screen}");
@@ -108,7 +108,7 @@ fn its_short_path_resumes_at_the_fourth_failure_class() {
         load_progress: progress,
         ..Options::default()
     };
-    let mut state = State::new(Start::Home, options).expect("the standard keys");
+    let mut state = State::new(Start::Home, options);
     open_home_selection::list(&mut state);
     let home = text(&mut state, 120, 36);
     assert!(home.contains("resume: the 30-minute path"), "{home}");

@@ -67,7 +67,7 @@ pub fn parse_token_line(line: &str) -> (&str, &str, Replay) {
 
 pub fn open_lesson(name: &str, load_progress: LoadProgress) -> State {
     let options = Options { load_progress, ..Options::default() };
-    State::new(Start::Lesson(name.to_owned()), options).expect("the standard keys")
+    State::new(Start::Lesson(name.to_owned()), options)
 }
 
 pub fn progress_of(file: &str, lesson: &str) -> Result<LessonProgress, String> {

@@ -105,7 +105,7 @@ fn a_retired_switch_changes_nothing_and_gets_a_note() {
         let scenario = read_scenario("old.ron", &file).expect("it is valid");
         assert!(!scenario.to_ron().contains(name), "it is not saved again");
         let start = Start::lab(scenario, 1, "old");
-        let mut lab = State::new(start, Options::default()).expect("the standard keys");
+        let mut lab = State::new(start, Options::default());
         assert!(text(&mut lab, 80, 24).contains(name), "{name}");
 
         scratch.write("old.ron", file);

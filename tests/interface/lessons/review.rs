@@ -67,7 +67,7 @@ fn learner() -> Options {
 
 #[test]
 fn review_asks_due_questions_once_per_day() {
-    let mut state = State::new(Start::Review, learner()).expect("the standard keys");
+    let mut state = State::new(Start::Review, learner());
     let shown = text(&mut state, 160, 48);
     assert!(
         shown.trim_start().starts_with("Review") && shown.matches(['●', '○']).eq(["●"]),
@@ -85,7 +85,7 @@ fn review_asks_due_questions_once_per_day() {
 
 #[test]
 fn local_view_shows_silence_instead_of_a_crash() {
-    let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
+    let mut state = State::new(Start::Home, Options::default());
     state.open_first_run();
     let lab = state.lab.as_mut().expect("a run is open");
     lab.running = false;

@@ -427,7 +427,7 @@ fn author(file: &Path) -> State {
         ..Options::default()
     };
     let start = Start::Lesson(file.display().to_string());
-    let mut state = State::new(start, options).expect("the standard keys");
+    let mut state = State::new(start, options);
     for input in [Input::Next, Input::Skip, Input::Next, Input::Digit(2), Input::Digit(3)] {
         controllers::drive_lesson::step(&mut state, input);
     }

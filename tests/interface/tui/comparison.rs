@@ -9,7 +9,7 @@ use faultlab::lab::session::lockstep_comparison::ComparisonRun;
 use faultlab::lab::{Change, RunCommand, Seek, Session, read_scenario};
 use faultlab::sim::{Address, EventId, FaultId, Instant, Span};
 use faultlab::tui::app::draw;
-use faultlab::tui::input::action::Action;
+use faultlab::tui::input::command::Command;
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use ratatui::buffer::{Buffer, Cell};
@@ -152,11 +152,11 @@ fn drawn(state: &State, width: u16, height: u16) -> String {
 fn compare_key_opens_a_synchronised_run_without_the_fault() {
     let session = opened("leader-crash", 1);
     let start = Start::Replay { session: Box::new(session), name: "a run".to_owned() };
-    let mut state = State::new(start, Options::default()).unwrap();
+    let mut state = State::new(start, Options::default());
     let lab = state.lab.as_mut().unwrap();
     lab.session.advance_to(at(5_100), u64::MAX);
     lab.refresh();
-    app::update(&mut state, Action::Compare);
+    app::perform(&mut state, Command::Compare);
     assert!(drawn(&state, 80, 24).contains("without F1 (n1 crashed"));
     app::input(&mut state, &crossterm::event::Event::Key(crossterm::event::KeyCode::Enter.into()));
     while state.is_busy() {
@@ -168,12 +168,12 @@ fn compare_key_opens_a_synchronised_run_without_the_fault() {
         assert!(screen.contains("Apart from n1, the runs diverge at"), "{screen}");
     }
     // Inject a fault while the comparison is open. It must apply to both runs.
-    app::update(&mut state, Action::Inject('1', 's'));
+    app::perform(&mut state, Command::Inject('1', 's'));
     app::tick(&mut state, 0, &mut || false);
     let lab = state.lab.as_ref().unwrap();
     let other = lab.comparison.as_ref().unwrap();
     assert_eq!(other.run.session.clock(), lab.session.clock());
     assert_eq!((lab.faults.len(), other.faults.len()), (2, 1));
-    app::update(&mut state, Action::Back);
+    app::perform(&mut state, Command::Back);
     assert!(state.lab.as_ref().unwrap().comparison.is_none());
 }

@@ -13,7 +13,7 @@ use ratatui::layout::Rect;
 use crate::common::{press, text};
 
 fn at_home() -> State {
-    State::new(Start::Home, Options::default()).expect("the keymap can be read")
+    State::new(Start::Home, Options::default())
 }
 
 fn letter(state: &mut State, letter: char) {

@@ -8,7 +8,7 @@ use faultlab::causes::{Remedies, RunVariant};
 use faultlab::lab::Change;
 use faultlab::prelude::*;
 use faultlab::tui::app::draw::draw;
-use faultlab::tui::input::action::Action;
+use faultlab::tui::input::command::Command;
 use faultlab::tui::{Options, Start, State, app};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
@@ -23,7 +23,7 @@ fn played() -> Session {
 
 fn opened() -> State {
     let start = Start::Replay { session: Box::new(played()), name: "example".to_owned() };
-    State::new(start, Options::default()).expect("the default keys are valid")
+    State::new(start, Options::default())
 }
 
 fn frame(state: &mut State) -> String {
@@ -46,18 +46,18 @@ fn the_lab_shows_the_violation_and_seeks_back_to_before_it() {
     for text in ["Broadcast, 3 nodes", "number 1 twice", "must never reuse a sequence number"] {
         assert!(end.contains(text), "{text}\n{end}");
     }
-    app::update(&mut state, Action::Beginning);
+    app::perform(&mut state, Command::Beginning);
     let start = frame(&mut state);
     assert!(start.contains("Broadcast, 3 nodes") && !start.contains("twice"), "{start}");
-    app::update(&mut state, Action::Frontier);
+    app::perform(&mut state, Command::Frontier);
     assert!(frame(&mut state).contains("number 1 twice"));
 }
 
 #[test]
 fn a_restart_keeps_the_protocol_and_sharing_is_refused() {
     let mut state = opened();
-    assert!(Action::Share.unavailable(&state).is_some());
-    app::update(&mut state, Action::Again);
+    assert!(Command::Share.unavailable(&state).is_some());
+    app::perform(&mut state, Command::Again);
     let mut again = state.lab.as_ref().expect("a run is open").session.clone();
     assert_eq!(again.position().steps, 0);
     again.advance_to(END, u64::MAX);

@@ -9,7 +9,8 @@ use faultlab::lab::{RunCommand, read_scenario};
 use faultlab::sim::Span;
 use faultlab::tui::app::draw;
 use faultlab::tui::input::Code;
-use faultlab::tui::input::action::{Action, Arrow};
+use faultlab::tui::input::command::Arrow;
+use faultlab::tui::input::command::Command;
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use ratatui::buffer::{Buffer, Cell};
@@ -19,7 +20,7 @@ use ratatui::layout::Rect;
 fn leader_crashed() -> State {
     let name = builtin::DEFAULT;
     let scenario = read_scenario(name, builtin::find(name).unwrap()).unwrap();
-    let mut state = State::new(Start::lab(scenario, 1, name), Options::default()).unwrap();
+    let mut state = State::new(Start::lab(scenario, 1, name), Options::default());
     advance(&mut state, Span::secs(1));
     let fault = FaultSpec::CrashStop { node: Target::Leader };
     state.lab.as_mut().unwrap().session.apply(RunCommand::Inject { fault, heal_after: None });
@@ -57,7 +58,7 @@ fn the_open_panel_follows_a_crash_from_its_error_to_its_failure() {
     let (fault, error) = ("FAULT     crash-stop", "ERROR     no leader");
     let mut state = leader_crashed();
     advance(&mut state, Span::millis(5));
-    app::update(&mut state, Action::Why);
+    app::perform(&mut state, Command::Why);
     let sentences = ["n1 crashes", "no leader.", "None so far"];
     assert_in_order(&screen(&mut state, (80, 24)), sentences);
     app::input(&mut state, Code::Char('d'));
@@ -79,12 +80,12 @@ fn a_selected_step_leads_to_its_moment_and_back() {
     advance(&mut state, Span::secs(1));
     let clock = |state: &State| state.lab.as_ref().unwrap().session.position().at;
     let before = clock(&state);
-    app::update(&mut state, Action::Why);
+    app::perform(&mut state, Command::Why);
     screen(&mut state, (80, 24));
-    app::update(&mut state, Action::Move(Arrow::Up));
-    app::update(&mut state, Action::Open);
+    app::perform(&mut state, Command::Move(Arrow::Up));
+    app::perform(&mut state, Command::Open);
     let session = &state.lab.as_ref().unwrap().session;
     assert!(clock(&state) < before && clock(&state) >= session.faults()[0].0.at);
-    app::update(&mut state, Action::PreviousMilestone);
+    app::perform(&mut state, Command::PreviousMilestone);
     assert_eq!(clock(&state), before);
 }

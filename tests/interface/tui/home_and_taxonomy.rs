@@ -8,7 +8,7 @@ use faultlab::faults::FAULTS;
 use faultlab::lessons::{COURSE, LESSONS, LessonProgress, read_lesson};
 use faultlab::tui::app::touch_buttons::Button;
 use faultlab::tui::app::{controllers, draw};
-use faultlab::tui::input::{Code, Event, Key, Mouse, action};
+use faultlab::tui::input::{Code, Event, Key, Mouse, fault_keys};
 use faultlab::tui::screen_context::startup_options::{HomeEntry, Options, Start};
 use faultlab::tui::screen_context::{OpenScreen, builtin_content};
 use faultlab::tui::{State, app};
@@ -30,7 +30,7 @@ pub(super) fn at_home(size: (u16, u16)) -> State {
         },
         ..Options::default()
     };
-    let mut state = State::new(Start::Home, options).expect("the default keymap is valid");
+    let mut state = State::new(Start::Home, options);
     state.size = size;
     controllers::open_home_selection::list(&mut state);
     state
@@ -242,7 +242,7 @@ fn the_taxonomy_shows_all_classes_and_injects_each_into_a_cluster_with_a_leader(
         press(&mut state, "enter");
         let lab = state.lab.as_ref().expect("a run is open");
         let [(fault, _)] = &lab.faults[..] else { panic!("one fault: {:?}", lab.faults) };
-        let default = action::variants(digit).next().expect("each class has a variant");
+        let default = fault_keys::variants(digit).next().expect("each class has a variant");
         assert_eq!(faults::describe::variant(&fault.spec).name, default.name);
         assert!(lab.running && state.overlay.is_none());
         assert!(lab.snapshot.nodes.iter().any(|node| node.status.leader.is_some()));

@@ -31,7 +31,7 @@ fn wait(state: &mut State, millis: u64) {
 /// Presses each group of keys after a pause, and then lets the run settle. `n2` selects that node.
 fn play(talk: &str, groups: &[&str], mut pause_ms: impl FnMut() -> u64) -> State {
     let start = builtin_content::named(&format!("homework/{talk}")).unwrap();
-    let mut state = State::new(start, Options::default()).unwrap();
+    let mut state = State::new(start, Options::default());
     for keys in groups {
         wait(&mut state, pause_ms());
         for key in keys.split(' ') {
@@ -119,8 +119,7 @@ fn another_protocol_gets_no_hint_about_raft() {
     let mut homework = talks::find("assumptions").unwrap().unwrap().homework.unwrap();
     "quorum-store-steady".clone_into(&mut homework.scenario);
     let mut state =
-        State::new(builtin_content::named(&homework.scenario).unwrap(), Options::default())
-            .unwrap();
+        State::new(builtin_content::named(&homework.scenario).unwrap(), Options::default());
     wait(&mut state, 700);
     app::input(&mut state, parse("1").unwrap());
     let replay = Replay::of(state.lab.as_ref().unwrap().session());
@@ -216,7 +215,7 @@ fn the_top_row_agrees_with_grade_after_any_keys() {
                 "{context}"
             );
             let start = builtin_content::named(&token).unwrap();
-            let mut reopened = State::new(start, Options::default()).unwrap();
+            let mut reopened = State::new(start, Options::default());
             assert_eq!(top_row(&mut reopened), Some(is_solved), "{context}");
 
             let session = state.lab.as_ref().unwrap().session();
@@ -245,7 +244,7 @@ fn an_action_that_is_taken_back_does_not_count() {
 fn a_run_is_unsaved_again_once_it_solves_the_homework() {
     let start = builtin_content::named("homework/silence").unwrap();
     let share = |_: &_| Ok(Shared { token: String::new(), file: None });
-    let mut state = State::new(start, Options { share, ..Options::default() }).unwrap();
+    let mut state = State::new(start, Options { share, ..Options::default() });
     press(&mut state, &format!("{READ_INDEX_OFF} 8 c s esc"));
     assert_eq!(state.unsaved_homework(), []);
     wait(&mut state, 4_000);

@@ -17,7 +17,6 @@ const SIZES: [(u16, u16); 5] = [(80, 24), (100, 30), (120, 36), (140, 45), (200,
 
 fn open(start: Start) -> State {
     State::new(start, Options { reduced_motion: true, ..Options::default() })
-        .expect("the default keys are valid")
 }
 
 fn replay() -> State {

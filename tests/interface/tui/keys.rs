@@ -4,7 +4,7 @@ use faultlab::talks;
 use faultlab::tui::app::controllers::{design, on_call, open_home_selection};
 use faultlab::tui::app::state::Overlay;
 use faultlab::tui::app::{self, draw};
-use faultlab::tui::input::action::{self, Action};
+use faultlab::tui::input::command::Command;
 use faultlab::tui::input::keymap::{Keymap, parse};
 use faultlab::tui::input::{Code, Event, Key, Modifiers, Mouse};
 use faultlab::tui::screen_context::{OpenScreen, builtin_content};
@@ -38,8 +38,7 @@ fn open(link: &str, options: Options) -> State {
         _ => builtin_content::named(link).unwrap_or(Start::Home),
     };
     let list_home_entries = || builtin_content::scenarios().into_iter().take(3).collect();
-    let mut state =
-        State::new(start, Options { list_home_entries, ..options }).expect("it never fails");
+    let mut state = State::new(start, Options { list_home_entries, ..options });
     open_home_selection::list(&mut state);
     let opened =
         on_call::open_link(&mut state, link).or_else(|| design::open_link(&mut state, link));
@@ -183,13 +182,13 @@ fn the_search_finds_a_screens_own_commands_and_a_run_opens_in_front_of_it() {
     let mut state = open("design", Options { open: open_listed, ..with_keys(r#"{ "hint": [] }"#) });
     let form = press(&mut state, "enter 1 enter enter");
     assert!(press(&mut state, ": h i n t enter").contains("Hint 1"));
-    app::update(&mut state, Action::Listed(0));
+    app::perform(&mut state, Command::Listed(0));
     assert!(state.lab.is_some());
     assert_eq!(press(&mut state, "esc"), form);
     assert!(press(&mut state, "H").contains("design briefs"));
     assert_eq!(press(&mut state, "esc"), form);
     press(&mut state, "H");
-    app::update(&mut state, Action::Listed(0));
+    app::perform(&mut state, Command::Listed(0));
     press(&mut state, "esc");
     assert_eq!(
         state.open_screen,
@@ -230,17 +229,16 @@ fn a_character_typed_with_alt_graph_is_the_plain_key() {
     assert!(press(&mut state, "ctrl-alt-t").contains("[ Ctrl-Alt-t failure classes ]"));
 }
 
-/// Programs get these actions by name or by key, although `Action` has no variant for them.
 #[test]
-fn single_steps_and_the_protocol_menu_still_have_actions() {
+fn single_steps_and_the_protocol_menu_have_names_and_keys() {
     let mut state = open("leader-crash", Options::default());
     let moves = |state: &State| state.lab.as_ref().map(|lab| lab.session().position().steps);
     for (name, key, expected) in
         [("next-single", '>', 1), ("previous-single", '<', 0), ("protocol", 'P', 0)]
     {
-        let action = action::find(name).expect("it was released").action;
-        assert_eq!(Keymap::default().action(Code::Char(key)), Some(action));
-        app::update(&mut state, action);
+        let action = Command::find(name).expect("keymaps name it");
+        assert_eq!(Keymap::default().lab_command(Code::Char(key)), Some(action));
+        app::perform(&mut state, action);
         assert_eq!(moves(&state).map(|moves| moves.min(1)), Some(expected), "{name}");
     }
     assert!(press(&mut state, "").contains("Replace this run"));
@@ -252,7 +250,7 @@ fn the_sample_keymap_in_the_manual_displaces_no_default() {
     let sample = page.lines().find(|line| line.starts_with("{ \"run\"")).expect("a sample");
     let mut keymap = Keymap::default();
     assert_eq!(keymap.take("keys.ron", sample), []);
-    let added = keymap.keys(Action::Run).pop().expect("it has keys");
+    let added = keymap.keys(Command::Run).pop().expect("it has keys");
     let defaults = include_str!("../../../assets/keys.ron");
     assert!(!defaults.contains(&format!("\"{added}\"")), "`{added}` has an action by default");
 }

@@ -200,7 +200,7 @@ fn every_key_of_the_footer_and_the_help_works_and_the_footer_can_be_clicked() {
 
 fn comparisons(state: &mut State) -> Vec<String> {
     play(state, "=");
-    let Some(Overlay::Prompt(Prompt::Other { items, .. })) = &state.overlay else {
+    let Some(Overlay::Prompt(Prompt::Comparison { items, .. })) = &state.overlay else {
         panic!("{}", screen(state))
     };
     items.iter().map(ToString::to_string).collect()

@@ -7,7 +7,7 @@ use faultlab::lab::{Origin, read_scenario};
 use faultlab::sim::{ProcessState, Span};
 use faultlab::tui::app::{draw, talk_rehearsal};
 use faultlab::tui::input::Code;
-use faultlab::tui::input::action::Action;
+use faultlab::tui::input::command::Command;
 use faultlab::tui::input::{Event, Mouse};
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
@@ -33,8 +33,7 @@ const SIZES: [(u16, u16); 4] = [(80, 24), (100, 30), (120, 36), (200, 60)];
 fn open(name: &str, seed: u64) -> State {
     let text = builtin::find(name).expect("a built-in scenario");
     let scenario = read_scenario(name, text).expect("a valid scenario");
-    let mut state =
-        State::new(Start::lab(scenario, seed, name), Options::default()).expect("default keys");
+    let mut state = State::new(Start::lab(scenario, seed, name), Options::default());
     advance(&mut state, 1_000);
     state
 }
@@ -355,16 +354,16 @@ fn no_frame_of_a_random_run_contradicts_itself() {
             check_overview(&frame, &state);
             check_any(&frame, !is_clean);
             failures += usize::from(!frame.lanes()[2].starts_with("None"));
-            let view = *[Action::Details, Action::Picture].choose(&mut random).expect("a view");
-            app::update(&mut state, view);
+            let view = *[Command::Details, Command::Picture].choose(&mut random).expect("a view");
+            app::perform(&mut state, view);
             let frame = Frame::of(&mut state, size);
             check_any(&frame, !is_clean);
-            if view == Action::Details
+            if view == Command::Details
                 && !state.lab.as_ref().is_some_and(|lab| lab.faults.is_empty())
             {
                 check_details(&frame, &state);
             }
-            app::update(&mut state, view);
+            app::perform(&mut state, view);
         }
     }
     assert!(failures > 200, "only {failures} frames showed a failure");
@@ -416,7 +415,7 @@ fn a_cause_is_marked_only_after_its_rerun_and_a_click_on_its_bar_seeks() {
 #[ignore = "slow"]
 fn the_first_three_keys_end_with_a_failure_and_its_cause() {
     for frames in [0, 3, 10, 20, 30, 60] {
-        let mut state = State::new(Start::Home, Options::default()).expect("default keys");
+        let mut state = State::new(Start::Home, Options::default());
         for key in [Code::Enter, Code::Char('1'), Code::Char('w')] {
             app::input(&mut state, key);
             (0..frames).for_each(|_| app::tick(&mut state, 33_000, &mut || false));
@@ -464,7 +463,7 @@ fn an_hour_long_run_keeps_every_lane() {
         faults: [(id: "a", at: "30s", until: "60s", fault: Pause(node: Leader)),
                  (id: "b", at: "3000s", fault: CrashStop(node: Leader))])"#;
     let start = Start::lab(read_scenario("hour", text).expect("valid"), 1, "hour");
-    let mut state = State::new(start, Options::default()).expect("default keys");
+    let mut state = State::new(start, Options::default());
     (0..59).for_each(|_| advance(&mut state, 60_000));
     finish_reruns(&mut state);
     let frame = Frame::of(&mut state, SIZES[2]);

@@ -23,7 +23,7 @@ fn open(name: &str, stop: TalkPosition, keys: &str) -> State {
     let mut show = Presenter::new(name.to_owned(), former_talk(name));
     show.stop = stop;
     let keys = Some(("keys.ron".to_owned(), keys.to_owned()));
-    State::new(Start::Talk(Box::new(show)), Options { keys, ..Options::default() }).unwrap()
+    State::new(Start::Talk(Box::new(show)), Options { keys, ..Options::default() })
 }
 
 fn press(state: &mut State, keys: &str) {

@@ -10,7 +10,7 @@ use crate::common::{press, text};
 
 /// Opens a run of five Raft nodes, crashes the leader, and advances a few seconds.
 fn crashed() -> State {
-    let mut state = State::new(Start::Home, Options::default()).expect("the keymap can be read");
+    let mut state = State::new(Start::Home, Options::default());
     state.open_first_run();
     let lab = state.lab.as_mut().expect("a run is open");
     lab.running = false;

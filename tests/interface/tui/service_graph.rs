@@ -5,7 +5,8 @@ use faultlab::lab::read_scenario;
 use faultlab::sim::Instant;
 use faultlab::tui::app::{draw, talk_rehearsal};
 use faultlab::tui::input::Code;
-use faultlab::tui::input::action::{Action, Arrow};
+use faultlab::tui::input::command::Arrow;
+use faultlab::tui::input::command::Command;
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use ratatui::buffer::{Buffer, Cell};
@@ -44,7 +45,7 @@ fn open(services: &str, fault: &str, rest: &str) -> State {
             {rest})"#
     );
     let scenario = read_scenario("t", &text).expect("a valid scenario");
-    State::new(Start::lab(scenario, 1, "t"), Options::default()).expect("default keys")
+    State::new(Start::lab(scenario, 1, "t"), Options::default())
 }
 
 /// Advances the simulation to `second` and returns the screen's text.
@@ -107,7 +108,7 @@ fn a_small_screen_shows_a_neighbourhood_and_the_arrows_reach_every_service() {
     assert_shows(&first, &["3 more out of view", "orderservice +6"]);
     let mut seen = std::collections::BTreeSet::new();
     for _ in 0..12 {
-        app::update(&mut state, Action::Move(Arrow::Down));
+        app::perform(&mut state, Command::Move(Arrow::Down));
         let screen = screen(&mut state, 2, SMALL);
         assert!(arrowheads(&screen) > 0 && screen.contains('▸'), "{screen}");
         seen.insert(state.lab.as_ref().expect("an open run").selection);
@@ -199,9 +200,9 @@ fn standby_instances_and_a_backlog_are_not_failures() {
 fn the_details_name_request_kinds_and_no_keys() {
     let services = r#""api": (),
         "users": (rate: "20/s", mix: {"order": 1.0}, depends_on: {"api": (deadline: "1s")})"#;
-    for view in [Action::Details, Action::Picture] {
+    for view in [Command::Details, Command::Picture] {
         let mut state = open(services, r#"Errors(node: Node("api"), rate: 0.5)"#, "");
-        app::update(&mut state, view);
+        app::perform(&mut state, view);
         let screen = screen(&mut state, 8, LARGE);
         assert_shows(&screen, &["order request"]);
         for wrong in ["read k", "test read", "zone api", "disk durable", "timed out"] {

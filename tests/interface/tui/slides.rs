@@ -23,7 +23,6 @@ const TEMPLATE: &str = include_str!("../../../assets/start/talk.ron");
 fn open(link: &str) -> State {
     let share = |session: &_| Ok(Shared { token: Replay::of(session).to_token(), file: None });
     State::new(builtin_content::named(link).unwrap(), Options { share, ..Options::default() })
-        .unwrap()
 }
 
 fn press(state: &mut State, keys: &str) {

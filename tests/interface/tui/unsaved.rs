@@ -18,7 +18,6 @@ use crate::common::text;
 fn open(link: &str) -> State {
     let share = |session: &_| Ok(Shared { token: Replay::of(session).to_token(), file: None });
     State::new(builtin_content::named(link).unwrap(), Options { share, ..Options::default() })
-        .unwrap()
 }
 
 /// Presses named keys. A word after a colon is typed into the palette.

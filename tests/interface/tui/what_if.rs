@@ -76,7 +76,7 @@ fn words(state: &mut State) -> String {
 
 /// Lists the rows of the open menu of comparisons.
 fn rows(state: &mut State) -> Vec<String> {
-    let Some(Overlay::Prompt(Prompt::Other { items, .. })) = &state.overlay else {
+    let Some(Overlay::Prompt(Prompt::Comparison { items, .. })) = &state.overlay else {
         panic!("{}", screen(state))
     };
     items.iter().map(ToString::to_string).collect()

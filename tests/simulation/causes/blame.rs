@@ -51,6 +51,7 @@ fn scenario(nodes: u16, spec: RaftSpec, faults: Vec<PlannedFault>) -> Scenario {
         mechanisms: vec![Mechanism::Retry, Mechanism::Idempotency],
         monitors: Vec::new(),
         switches: Vec::new(),
+        script: Vec::new(),
         retired_switches: Vec::new(),
         faults,
         expect: Vec::new(),

@@ -15,7 +15,8 @@ use itertools::Itertools;
 use super::speaker_notes::Notes;
 use crate::cli::{Result, talk_state};
 use crate::talks::{Votes, audience_votes};
-use crate::tui::input::action::{Action, TalkAction};
+use crate::tui::input::command::Command;
+use crate::tui::input::command::TalkAction;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::input::paste_detection::InputItem;
 use crate::tui::input::{Code, Event, Key, Modifiers};
@@ -148,9 +149,9 @@ impl Controls {
         let mut talk_action =
             self.keymap.talk_action(key).filter(|action| can_vote || *action != TalkAction::Vote);
         if talk_action.is_none() {
-            match self.keymap.action(key) {
-                Some(Action::Quit) => self.should_quit = true,
-                Some(Action::Suspend) => self.should_suspend = true,
+            match self.keymap.lab_command(key) {
+                Some(Command::Quit) => self.should_quit = true,
+                Some(Command::Suspend) => self.should_suspend = true,
                 _ => talk_action = fallback_action(key),
             }
         }
@@ -236,7 +237,7 @@ impl Controls {
                 hints.push((self.keymap.talk_key(action), label));
             }
         }
-        hints.push((self.keymap.key(Action::Quit), "close"));
+        hints.push((self.keymap.key(Command::Quit), "close"));
 
         let bound_hints = hints.iter().filter(|(key, _)| !key.is_empty());
         vec![bound_hints.map(|(key, label)| format!("{key} {label}")).join("  ")]

@@ -11,8 +11,8 @@ use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::Item;
 use crate::lab::scenario::{Scenario, build_simulation};
 use crate::sim::kernel::director::{Clock, Director};
+use crate::sim::script::ScriptLine;
 use crate::sim::script::Sentence;
-use crate::sim::script::directive::{self, NO_FAULT, ScriptLine};
 use crate::sim::{FaultId, Instant, TraceLevel, TraceSink};
 
 /// The search gives up after this many events. No command accepts a longer run.
@@ -27,7 +27,7 @@ pub(crate) struct IdleScriptLine {
 
 /// Returns the first line that does nothing. The run is simulated only as far as the script goes.
 pub(crate) fn find(scenario: &Scenario, seed: u64) -> Option<IdleScriptLine> {
-    let last_line_time = Instant(scenario.script().map(|line| line.at).max()?.0);
+    let last_line_time = Instant(scenario.script_lines().map(|line| line.at).max()?.0);
     let mut sink = TraceSink::new(TraceLevel::Nothing);
     let world = build_simulation::world(scenario, seed, &mut sink);
     let mut driver = Driver::new(world, build_simulation::journal(scenario));
@@ -65,14 +65,10 @@ pub(crate) fn comment_out(scenario: &mut Scenario, seed: u64) {
             return;
         }
 
-        // The lines are stored among the switches, so count only the entries that are lines.
-        let mut index = 0;
-        for planned in &mut scenario.switches {
-            let Some(line) = Line::of(planned) else { continue };
-            if let Some(text) = rewritten_line(line, index, &idle) {
-                planned.switch = directive::encode(text);
+        for (index, planned) in scenario.script.iter_mut().enumerate() {
+            if let Some(text) = rewritten_line(planned.parts(), index, &idle) {
+                planned.text = text;
             }
-            index += 1;
         }
     }
 }
@@ -81,7 +77,7 @@ pub(crate) fn comment_out(scenario: &mut Scenario, seed: u64) {
 /// `idle` itself, a line that heals its fault, and any line that heals a later fault.
 fn rewritten_line(line: Line<'_>, index: usize, idle: &ScriptLine) -> Option<String> {
     let sentence = Sentence::parse(line.text)?;
-    let heals_idle_fault = sentence == Sentence::Heal(idle.fault);
+    let heals_idle_fault = idle.fault.is_some_and(|fault| sentence == Sentence::Heal(fault));
     if index == idle.line || heals_idle_fault {
         let comment = format!("// This did nothing: {sentence}");
         return Some(match placeholder(line, &sentence) {
@@ -92,7 +88,7 @@ fn rewritten_line(line: Line<'_>, index: usize, idle: &ScriptLine) -> Option<Str
 
     // Faults are numbered in the order of their lines, so removing one renumbers the later ones.
     let Sentence::Heal(healed) = sentence else { return None };
-    if idle.fault == NO_FAULT || healed <= idle.fault {
+    if idle.fault.is_none_or(|fault| healed <= fault) {
         return None;
     }
     let heal = Sentence::Heal(FaultId(healed.0 - 1));

@@ -5,9 +5,6 @@
 //! to the messages that follow from the action before it. In manual mode, the user adds sentences
 //! to a run in the same language. The kernel receives each sentence as a `ScriptLine`.
 //!
-//! `Scenario` has no field for the script, so its lines are stored among the `switches`, under a
-//! reserved prefix (see `sim::script::directive`).
-//!
 //! A line is *timed* if it starts with a time, as in `at 2s: crash n1`. Lines without a time run in
 //! order from the start.
 
@@ -22,13 +19,15 @@ pub(crate) mod validate;
 
 use std::any::Any;
 
+use serde::{Deserialize, Serialize};
+
 use crate::faults::FaultSpec;
 use crate::lab::parse::translate_ron_errors::same_name;
-use crate::lab::scenario::{PlannedSwitch, Scenario};
+use crate::lab::scenario::Scenario;
 use crate::protocols::{ProtocolSpec, raft};
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::lookalikes::is_blank;
-use crate::sim::script::directive::{self, NO_FAULT, ScriptLine};
+use crate::sim::script::ScriptLine;
 use crate::sim::script::{Sentence, is_same_name};
 use crate::sim::{Address, FaultId, Instant, Span, TimedInput};
 
@@ -59,23 +58,51 @@ fn seed_in_comment(line: &str) -> Option<u64> {
     from_number.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// One line: `at 2s: crash n1 // Its caption.` The time and the caption are optional.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Line<'a> {
+/// One line as a scenario has it: `at 2s: crash n1 // Its caption.` The time and the caption are
+/// optional, and so is the sentence.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(from = "String", into = "String")]
+pub struct PlannedLine {
     /// The time at which the line runs, or zero if it has none.
     pub at: Span,
+    /// The sentence and its caption.
+    pub text: String,
+}
+
+impl From<String> for PlannedLine {
+    fn from(line: String) -> PlannedLine {
+        let (at, text) = split_time(&line).unwrap_or((Span::ZERO, &line));
+        PlannedLine { at, text: text.to_owned() }
+    }
+}
+
+impl From<PlannedLine> for String {
+    fn from(PlannedLine { at, text }: PlannedLine) -> String {
+        if at == Span::ZERO { text } else { format!("at {at}: {text}") }
+    }
+}
+
+impl PlannedLine {
+    pub(crate) fn new(at: Span, sentence: &Sentence) -> PlannedLine {
+        PlannedLine { at, text: sentence.to_string() }
+    }
+
+    pub(crate) fn parts(&self) -> Line<'_> {
+        let (text, caption) = self.text.split_once("//").unwrap_or((&self.text, ""));
+        Line { at: self.at, text: text.trim(), caption: caption.trim() }
+    }
+}
+
+/// The parts of a `PlannedLine`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Line<'a> {
+    pub at: Span,
+    /// The sentence, or nothing if the line is only a comment.
     pub text: &'a str,
     pub caption: &'a str,
 }
 
-impl<'a> Line<'a> {
-    /// Returns the line that is stored in an entry of `switches`, or `None` for an ordinary switch.
-    pub fn of(planned: &'a PlannedSwitch) -> Option<Line<'a>> {
-        let whole = directive::decode(&planned.switch)?;
-        let (text, caption) = whole.split_once("//").unwrap_or((whole, ""));
-        Some(Line { at: planned.at, text: text.trim(), caption: caption.trim() })
-    }
-
+impl Line<'_> {
     fn is_timed(&self) -> bool {
         self.at > Span::ZERO
     }
@@ -86,12 +113,6 @@ impl<'a> Line<'a> {
     }
 }
 
-/// Converts a line of a file's script to an entry of the scenario's `switches`.
-pub(crate) fn store(line: &str) -> PlannedSwitch {
-    let (at, text) = split_time(line).unwrap_or((Span::ZERO, line));
-    PlannedSwitch { at, switch: directive::encode(text), on: true }
-}
-
 /// Splits `at 2s: crash n1` into its time and the remaining text.
 fn split_time(line: &str) -> Option<(Span, &str)> {
     let (keyword, after_keyword) = line.trim_start().split_once(' ')?;
@@ -100,16 +121,6 @@ fn split_time(line: &str) -> Option<(Span, &str)> {
     }
     let (time, text) = after_keyword.split_once(':')?;
     Some((Span::parse(time).ok()?, text.trim_start()))
-}
-
-/// Reverses `store`.
-pub(crate) fn written(planned: &PlannedSwitch) -> Option<String> {
-    let text = directive::decode(&planned.switch)?;
-    Some(if planned.at == Span::ZERO {
-        text.to_owned()
-    } else {
-        format!("at {}: {text}", planned.at)
-    })
 }
 
 /// A line that holds a valid sentence.
@@ -123,13 +134,13 @@ struct ParsedLine {
 }
 
 impl Scenario {
-    pub(crate) fn script(&self) -> impl Iterator<Item = Line<'_>> {
-        self.switches.iter().filter_map(Line::of)
+    pub(crate) fn script_lines(&self) -> impl Iterator<Item = Line<'_>> {
+        self.script.iter().map(PlannedLine::parts)
     }
 
     /// Returns whether a script controls the run from its start.
     pub(crate) fn is_scripted(&self) -> bool {
-        self.script().any(|line| line.at == Span::ZERO && !line.text.is_empty())
+        self.script_lines().any(|line| line.at == Span::ZERO && !line.text.is_empty())
     }
 
     /// Returns the fault that a sentence injects, if any.
@@ -163,7 +174,7 @@ impl Scenario {
     }
 
     fn parsed_lines(&self) -> impl Iterator<Item = ParsedLine> {
-        self.script().enumerate().filter_map(|(index, line)| {
+        self.script_lines().enumerate().filter_map(|(index, line)| {
             let sentence = Sentence::parse(line.text)?;
             let fault = self.fault_of(&sentence, line.is_timed());
             Some(ParsedLine { index, at: line.at, sentence, fault })
@@ -175,7 +186,7 @@ impl Scenario {
     /// Faults are numbered in that order, except in a saved session with a script. There, the
     /// user's faults are numbered in the order of injection, because an id seeds the randomness.
     pub(crate) fn fault_ids(&self) -> Vec<FaultId> {
-        let has_script = self.script().next().is_some();
+        let has_script = !self.script.is_empty();
         // Give the scenario's own faults the time zero, so that the stable sort keeps them first
         // and in file order.
         let mut sort_times = Vec::new();
@@ -188,7 +199,7 @@ impl Scenario {
 
         let mut by_time: Vec<_> = sort_times.into_iter().enumerate().collect();
         by_time.sort_by_key(|(_, at)| *at);
-        let mut ids = vec![NO_FAULT; by_time.len()];
+        let mut ids = vec![FaultId::default(); by_time.len()];
         for ((index, _), id) in by_time.into_iter().zip(1..) {
             ids[index] = FaultId(id);
         }
@@ -200,7 +211,7 @@ impl Scenario {
         let mut script_ids = self.fault_ids().into_iter().skip(self.faults.len());
         let mut cues = Vec::new();
         for ParsedLine { index, at, sentence, fault } in self.parsed_lines() {
-            let id = if fault.is_some() { script_ids.next().unwrap_or(NO_FAULT) } else { NO_FAULT };
+            let id = if fault.is_some() { script_ids.next() } else { None };
             let cue = ScriptLine { line: index, fault: id, sentence };
             cues.push(ScheduledLine { at: Instant(at.0), cue, fault });
         }
@@ -225,11 +236,10 @@ pub(crate) fn inputs(scenario: &Scenario) -> Vec<TimedInput> {
         // which only ends the previous action's rules, before each action that is a fault.
         let is_untimed_action = at == Instant::ZERO && !cue.sentence.is_rule();
         if is_untimed_action && fault.is_some() {
-            let barrier =
-                ScriptLine { line: cue.line, fault: NO_FAULT, sentence: Sentence::Settle };
-            inputs.push(TimedInput { at, input: barrier.to_input(at) });
+            let barrier = ScriptLine { line: cue.line, fault: None, sentence: Sentence::Settle };
+            inputs.push(TimedInput { at, input: barrier.into_input(at) });
         }
-        inputs.push(TimedInput { at, input: cue.to_input(at) });
+        inputs.push(TimedInput { at, input: cue.into_input(at) });
     }
     inputs
 }

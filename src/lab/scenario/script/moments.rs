@@ -63,5 +63,5 @@ pub(crate) fn is_altered(scenario: &Scenario) -> bool {
 }
 
 fn captions(scenario: &Scenario) -> impl Iterator<Item = &str> {
-    scenario.script().map(|line| line.caption)
+    scenario.script_lines().map(|line| line.caption)
 }

@@ -1,31 +1,30 @@
 //! Carries a script over to another protocol, for a comparison.
 //!
-//! A script is a list of commands (`Sentence`) that control a run step by step. Its lines are
-//! stored in `Scenario::switches`, encoded by `directive`. Lines that do nothing under the new
-//! protocol become comments.
+//! A script is a list of commands (`Sentence`) that control a run step by step. Lines that do
+//! nothing under the new protocol become comments.
 
 use super::{Line, idle};
 use crate::lab::scenario::Scenario;
-use crate::sim::script::{Sentence, directive};
+use crate::sim::script::Sentence;
 
 /// Gives the script of `original` to `changed`, which is the same scenario with another protocol.
 /// Returns `None` if the script is invalid there, or if the two runs would not have the same
 /// faults.
 pub(crate) fn adapt(original: &Scenario, mut changed: Scenario, seed: u64) -> Option<Scenario> {
     let mut lines = Vec::new();
-    for planned in &original.switches {
-        let Some(line) = Line::of(planned) else { continue };
+    for planned in &original.script {
+        let line = planned.parts();
         let mut adapted = planned.clone();
         // Another protocol has other timers, which fire by themselves once the clock runs. Replace
         // the line with one that fires nothing but has the same effect on the clock, so that later
         // lines keep their times.
         if fires_unportable_timer(line, &changed) {
             let placeholder = if line.is_timed() { Sentence::StopClock } else { Sentence::Settle };
-            adapted.switch = directive::encode(placeholder);
+            adapted.text = placeholder.to_string();
         }
         lines.push(adapted);
     }
-    changed.switches = lines;
+    changed.script = lines;
 
     changed.check().ok()?;
     idle::comment_out(&mut changed, seed);

@@ -35,9 +35,9 @@ struct EarlierLines {
 }
 
 pub(crate) fn check_script(scenario: &Scenario) -> Checked {
-    check_count(&[Field("script")], scenario.script().count(), LINES_MAX, "lines")?;
+    check_count(&[Field("script")], scenario.script.len(), LINES_MAX, "lines")?;
     let mut earlier = EarlierLines::default();
-    for (index, line) in scenario.script().enumerate() {
+    for (index, line) in scenario.script_lines().enumerate() {
         check_line(scenario, line, &mut earlier)
             .map_err(|problem| problem.under(&[Field("script"), Item(index)]))?;
     }
@@ -223,14 +223,14 @@ pub(crate) fn idle_line(scenario: &Scenario, world: &dyn Sim) -> Option<Problem>
     // that is still queued, or else one that is scheduled after the end of the run.
     let first_pending =
         director.and_then(|director| director.pending_lines.front()).map(|cue| cue.line);
-    let first_after_end = scenario.script().position(|line| line.at > scenario.until);
+    let first_after_end = scenario.script_lines().position(|line| line.at > scenario.until);
     if let Some(index) = first_pending.or(first_after_end) {
         idle_lines.push((index, Miss::NotReached));
     }
 
     // Ignore the lines before the first timed line. That line interrupts them and ends their rules,
     // so they may have had no chance to act.
-    let first_timed = scenario.script().position(|line| line.is_timed()).unwrap_or(0);
+    let first_timed = scenario.script_lines().position(|line| line.is_timed()).unwrap_or(0);
     let (index, miss) = idle_lines
         .into_iter()
         .filter(|(index, _)| *index >= first_timed)

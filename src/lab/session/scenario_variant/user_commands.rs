@@ -2,13 +2,13 @@
 //!
 //! An injected fault becomes a scheduled fault. A change to a *switch* (an on/off setting) becomes
 //! a scheduled change. A *sentence*, which is a command of the script language, becomes a line of
-//! the scenario's script. Those lines are stored among the switches.
+//! the scenario's script.
 
 use crate::faults::Target;
-use crate::lab::scenario::script::{Line, USER_FAULT_PREFIX};
+use crate::lab::scenario::script::{PlannedLine, USER_FAULT_PREFIX};
 use crate::lab::scenario::{PlannedFault, PlannedSwitch, Scenario};
 use crate::lab::{Fault, Names, Origin, RunCommand, Session};
-use crate::sim::script::{Sentence, directive};
+use crate::sim::script::Sentence;
 use crate::sim::{FaultId, Input, Span};
 
 /// Adds the user's faults to `scenario`, and ends its own faults when they were healed.
@@ -23,7 +23,8 @@ pub(super) fn write_faults(session: &Session, scenario: &mut Scenario) {
     });
 
     for (fault, _) in session.faults() {
-        if session.is_scripted(fault.id) {
+        // The script itself repeats these.
+        if session.is_scripted(fault.id) || fault.spec.script_step().is_some() {
             continue;
         }
         // In a run with a script, `write_switches` turns the heal into a line instead, so that it
@@ -77,15 +78,14 @@ pub(super) fn write_switches(session: &Session, scenario: &mut Scenario) {
         let at = Span(at.0);
         match command {
             RunCommand::Heal(fault) if has_script => {
-                let switch = directive::encode(Sentence::Heal(*fault));
-                scenario.switches.push(PlannedSwitch { at, switch, on: true });
+                scenario.script.push(PlannedLine::new(at, &Sentence::Heal(*fault)));
             }
+            RunCommand::Script(sentence) => scenario.script.push(PlannedLine::new(at, sentence)),
             RunCommand::Set { switch, on } => {
                 scenario.switches.push(PlannedSwitch { at, switch: switch.clone(), on: *on });
             }
             _ => {}
         }
     }
-    // Put the plain switches first, in their present order, and then the script's lines by time.
-    scenario.switches.sort_by_key(|planned| Line::of(planned).map(|line| line.at));
+    scenario.script.sort_by_key(|line| line.at);
 }

@@ -42,7 +42,7 @@ fn activating_event(fault: &AssessedFault, target: &str) -> Option<String> {
         }
         (F::GrayContent { .. }, _) => format!("a read at {target} that it can falsify"),
         _ if fault.is_partition() => "a message from one side to the other".to_owned(),
-        (F::ChannelOmission { .. } | F::SlowLink { .. }, _) => {
+        (F::ChannelOmission { .. } | F::SlowLink { .. } | F::Scripted { .. }, _) => {
             "a message on the faulty link".to_owned()
         }
         (F::EarlyAnswer { .. } | F::FullDisk { .. }, _) | (_, E::PendingWrites) => {

@@ -9,7 +9,7 @@ use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::kernel::schedule::pending_event::PendingEvent;
 use crate::sim::protocol::TimerKind;
 use crate::sim::rng::{Identity, mix};
-use crate::sim::script::directive::{NO_FAULT, ScriptLine};
+use crate::sim::script::ScriptLine;
 use crate::sim::script::{Sentence, is_same_name};
 use crate::sim::trace::Causes;
 use crate::sim::{
@@ -63,6 +63,7 @@ impl DirectedRun<'_> {
         if is_new_action && self.director.is_quiet() {
             self.end_applied_rules();
         }
+        let fault = script_line.fault_id();
         match script_line.sentence {
             Sentence::Request { client, writes, key, node } => {
                 self.request(client, writes, key, node);
@@ -74,7 +75,7 @@ impl DirectedRun<'_> {
                 if self.process_state(node) == ProcessState::Down {
                     return Err(Miss::NotRunning);
                 }
-                self.crash(node, script_line.fault);
+                self.crash(node, fault);
             }
             Sentence::Restart(node) => self.restart(node)?,
             Sentence::Wait(span) => self.start_clock(Clock::RunningUntil(self.kernel.now + span)),
@@ -95,7 +96,12 @@ impl DirectedRun<'_> {
     }
 
     /// Fires the timer called `name` at a node or client, or its timeout if there is no name.
-    fn fire(&mut self, owner: Address, name: Option<&str>, fault: FaultId) -> Result<(), Miss> {
+    fn fire(
+        &mut self,
+        owner: Address,
+        name: Option<&str>,
+        fault: Option<FaultId>,
+    ) -> Result<(), Miss> {
         if owner.is_node() {
             return self.fire_at_node(owner, name, fault);
         }
@@ -179,13 +185,13 @@ impl DirectedRun<'_> {
         )
     }
 
-    /// Fires a node's timer now. Unless `fault` is `NO_FAULT`, the trace shows this as a brief
+    /// Fires a node's timer now. If it is a `fault`, the trace shows this as a brief
     /// timing fault.
     fn fire_at_node(
         &mut self,
         node: Address,
         name: Option<&str>,
-        fault: FaultId,
+        fault: Option<FaultId>,
     ) -> Result<(), Miss> {
         if self.process_state(node) != ProcessState::Up {
             return Err(Miss::NotRunning);
@@ -209,7 +215,7 @@ impl DirectedRun<'_> {
             program.release_timer_key(key);
         }
         let timer = chosen?;
-        if fault != NO_FAULT {
+        if let Some(fault) = fault {
             // A clock fault that changes nothing, for the trace to cite as the timer's cause.
             let location = FaultPrimitive::Clock {
                 node: NodeSelector::Only(vec![node]),
@@ -222,7 +228,9 @@ impl DirectedRun<'_> {
             }
         }
         self.kernel.fire_timer(node, timer, self.sink);
-        self.kernel.heal(fault, self.sink);
+        if let Some(fault) = fault {
+            self.kernel.heal(fault, self.sink);
+        }
         Ok(())
     }
 

@@ -10,7 +10,7 @@
 use super::{DirectedRun, Director, HeldByRule, Miss, Rule};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::{Envelope, PendingEvent};
-use crate::sim::script::directive::ScriptLine;
+use crate::sim::script::ScriptLine;
 use crate::sim::script::{Interception, Pattern, Sentence};
 use crate::sim::{
     Address, DropReason, EventId, FaultId, FaultPrimitive, LinkImpairment, MessageSummary,
@@ -157,9 +157,11 @@ impl DirectedRun<'_> {
     /// Applies the rule at `index` to a message. Returns the message if it should still be
     /// delivered, as the original of a duplicate is.
     fn intercept(&mut self, index: usize, envelope: Envelope) -> Option<Envelope> {
-        let Rule { script_line: ScriptLine { fault, sentence, .. }, applied, .. } =
-            self.director.rules[index].clone();
-        let Sentence::Intercept(interception, pattern) = sentence else { return Some(envelope) };
+        let Rule { script_line, applied, .. } = self.director.rules[index].clone();
+        let fault = script_line.fault_id();
+        let Sentence::Intercept(interception, pattern) = script_line.sentence else {
+            return Some(envelope);
+        };
         let MessageHeader { from, to, .. } = self.kernel.header(&envelope);
         let applied = match applied {
             Some(applied) => applied,
@@ -224,7 +226,7 @@ impl DirectedRun<'_> {
         let due: Vec<Rule> =
             self.director.rules.extract_if(.., |rule| rule.is_crash_due()).collect();
         for rule in due {
-            self.crash(to, rule.script_line.fault);
+            self.crash(to, rule.script_line.fault_id());
         }
     }
 
@@ -242,13 +244,13 @@ impl DirectedRun<'_> {
         let applied: Vec<Rule> =
             self.director.rules.extract_if(.., |rule| rule.applied.is_some()).collect();
         for rule in applied {
-            self.heal_if_over(rule.script_line.fault);
+            self.heal_if_over(rule.script_line.fault_id());
         }
     }
 
     /// Heals a rule's fault once neither the rule nor any message that it held remains.
     fn heal_if_over(&mut self, fault: FaultId) {
-        let has_rule = self.director.rules.iter().any(|rule| rule.script_line.fault == fault);
+        let has_rule = self.director.rules.iter().any(|rule| rule.script_line.fault_id() == fault);
         if !has_rule && !self.director.holds(fault) {
             self.kernel.heal(fault, self.sink);
         }
@@ -257,9 +259,9 @@ impl DirectedRun<'_> {
     /// Ends the rules of the faults that have been healed, and sends their messages on.
     pub(super) fn release_healed(&mut self) {
         let Kernel { faults, queue, now, .. } = &mut *self.kernel;
-        self.director
-            .rules
-            .retain(|rule| rule.applied.is_none() || faults.contains_key(&rule.script_line.fault));
+        self.director.rules.retain(|rule| {
+            rule.applied.is_none() || faults.contains_key(&rule.script_line.fault_id())
+        });
         for held in self.director.held.extract_if(.., |held| !faults.contains_key(&held.fault)) {
             queue.push(*now, PendingEvent::Deliver(held.envelope));
         }

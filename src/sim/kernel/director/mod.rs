@@ -24,7 +24,7 @@ pub(crate) use self::messages::Waiting;
 use super::Kernel;
 use super::schedule::pending_event::{Envelope, PendingEvent};
 use crate::sim::rng::Identity;
-use crate::sim::script::directive::ScriptLine;
+use crate::sim::script::ScriptLine;
 use crate::sim::script::{Naming, Sentence};
 use crate::sim::{EventId, FaultId, Instant, Sim, Span, TraceSink};
 

@@ -9,9 +9,8 @@ use crate::tui::app::controllers::{
     navigate_talk, open_home_selection, palette_keys, prompt_keys, what_if,
 };
 use crate::tui::app::state::{OpenScreen, Overlay, State};
-use crate::tui::input::action;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
+use crate::tui::input::fault_keys;
 use crate::tui::lab::Lab;
 use crate::tui::lab::playback_speed::PlaybackSpeed;
 use crate::tui::overlays::modal_prompts::Prompt;
@@ -37,19 +36,19 @@ pub(super) fn inject(state: &mut State, command: Command) {
     let exercise = state.lab.as_ref().and_then(|lab| lab.controlling_exercise());
     let variant = match command {
         // The course's first task skips the menu, and injects the variant that solves it.
-        Command::Action(Action::Class(digit))
+        Command::Class(digit)
             if let Some(variant) = exercise.and_then(|exercise| exercise.direct_variant(digit)) =>
         {
             Some(variant)
         }
-        Command::Action(Action::Inject(digit, letter)) => {
-            action::offered_variant(digit, letter, state.scenario())
+        Command::Inject(digit, letter) => {
+            fault_keys::offered_variant(digit, letter, state.scenario())
         }
-        Command::Action(Action::Class(digit)) if action::variants(digit).count() > 1 => {
-            state.app_mut().variant_index = 0;
+        Command::Class(digit) if fault_keys::variants(digit).count() > 1 => {
+            state.app.variant_index = 0;
             return state.ask(Prompt::Variant(digit));
         }
-        Command::Action(Action::Class(digit)) => action::variants(digit).next(),
+        Command::Class(digit) => fault_keys::variants(digit).next(),
         _ => None,
     };
 
@@ -65,7 +64,7 @@ pub(super) fn inject(state: &mut State, command: Command) {
 pub(super) fn heal(state: &mut State, command: Command) {
     if state.lab.as_deref().is_some_and(Lab::heals_by_repair) {
         what_if::repair(state);
-    } else if command == Action::HealAll.into() {
+    } else if command == Command::HealAll {
         change_run(state, &Lab::heal_all);
     } else {
         change_run(state, &Lab::heal);
@@ -83,7 +82,7 @@ pub(super) fn single_step_back(lab: &mut Lab) -> Option<String> {
 }
 
 pub(super) fn go_to_next_milestone(state: &mut State) {
-    let meter = state.app().meter();
+    let meter = state.app.meter();
     change_run(state, &|lab| {
         let message = match lab.next_milestone_unless_stopped(&meter) {
             Some(true) => return None,
@@ -108,7 +107,7 @@ pub(super) fn toggle_zoom(lab: &mut Lab) {
 
 /// Restarts the run with the same seed. If it is not saved, asks first.
 pub(super) fn restart(state: &mut State) {
-    state.discard_run_for(Action::Again.into(), |state| prompt_keys::restart(state, None));
+    state.discard_run_for(Command::Again, |state| prompt_keys::restart(state, None));
 }
 
 pub(super) fn open_protocol_menu(state: &mut State) {
@@ -124,17 +123,17 @@ pub(super) fn go_home(state: &mut State) {
 /// Opens the search, or what was chosen there.
 pub(super) fn search(state: &mut State, command: Command) {
     match command {
-        Command::Action(Action::Listed(index)) => {
+        Command::Listed(index) => {
             if let Some(entry) = state.home.listed.iter().flatten().nth(index).cloned() {
                 open_home_selection::open(state, &entry);
             }
         }
-        Command::Action(Action::Term(index)) => {
+        Command::Term(index) => {
             if let Some(term) = glossary::terms().nth(index) {
                 state.open_or_report(builtin_content::open_example(&term.see));
             }
         }
-        Command::Action(Action::Themed(index)) => {
+        Command::Themed(index) => {
             let (name, _) = THEMES[index % THEMES.len()];
             state.take_theme(name);
         }
@@ -143,7 +142,7 @@ pub(super) fn search(state: &mut State, command: Command) {
 }
 
 pub(super) fn control_talk(state: &mut State, command: Command) {
-    if let Command::Action(Action::Talk(action)) = command {
+    if let Command::Talk(action) = command {
         navigate_talk::perform(state, action);
     }
 }

@@ -28,8 +28,8 @@ use crate::tui::app::controllers::{
 };
 use crate::tui::app::scrolling::scroll_run;
 use crate::tui::app::state::Overlay;
-use crate::tui::input::action::Group::{Faults, Looking, Time};
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::Arrow;
+use crate::tui::input::command::Group::{Faults, Looking, Time};
 use crate::tui::input::command::Scope::{
     Course, Debrief, Design, Lab, Manual, OnCall, Table, Taxonomy,
 };
@@ -49,16 +49,6 @@ const VIEWS: Text = "Views";
 const RUN: Text = "This run";
 pub(super) const HEADINGS: [Text; 4] = [FAULTS, TIME, VIEWS, RUN];
 
-const fn define_action(
-    action: Action,
-    id: Text,
-    name: Text,
-    keys: Keys,
-    description: Text,
-) -> Definition {
-    define(Command::Action(action), id, name, keys, description)
-}
-
 /// Defines the command that injects a fault of one failure class.
 const fn define_class(
     digit: char,
@@ -67,7 +57,7 @@ const fn define_class(
     keys: Keys,
     description: Text,
 ) -> Definition {
-    define_action(Action::Class(digit), id, name, keys, description)
+    define(Command::Class(digit), id, name, keys, description)
         .group(Faults)
         .on(&[Lab, Manual, Course, Taxonomy, OnCall, Design])
         .help(FAULTS, "inject a fault")
@@ -111,7 +101,7 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[can_begin_lab_experiment])
         .tries_on_run(lab::Lab::begin_lab_experiment),
 
-    define_action(Action::Heal, "heal", "heal", &["0"],
+    define(Command::Heal, "heal", "heal", &["0"],
         "Removes the selected node's faults, or all if pressed twice. It also repairs an outage.")
         .group(Faults)
         .on(LAB_AND_MANUAL)
@@ -119,13 +109,13 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[unlocked, has_fault])
         .does_with_command(effects::heal),
 
-    define_action(Action::HealAll, "heal-all", "heal all", &[],
+    define(Command::HealAll, "heal-all", "heal all", &[],
         "Removes all faults.")
         .group(Faults)
         .requires(&[unlocked, has_fault])
         .does_with_command(effects::heal),
 
-    define_action(Action::Run, "run", "run or pause", &["space", "p"],
+    define(Command::Run, "run", "run or pause", &["space", "p"],
         "Runs or pauses the simulation.")
         .group(Time)
         .on(&[Lab, Manual, Course, Taxonomy, Table])
@@ -133,7 +123,7 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[may_run])
         .changes_run(lab::Lab::toggle_running),
 
-    define_action(Action::Why, "why", "why", &["w"],
+    define(Command::Why, "why", "why", &["w"],
         "Traces the latest failure or error back to the fault that caused it.")
         .group(Looking)
         .on(LAB_AND_MANUAL)
@@ -141,7 +131,7 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[answered, has_findings])
         .does(open_explanation::open),
 
-    define_action(Action::Remedy, "remedy", "try the suggested fix", &["f"],
+    define(Command::Remedy, "remedy", "try the suggested fix", &["f"],
         "Plays the same run with the change that `why` finds most effective.")
         .group(Looking)
         .on(LAB_AND_MANUAL)
@@ -150,7 +140,7 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[has_fix])
         .does(try_fix::rerun_with_fix),
 
-    define_action(Action::Compare, "compare", "compare", &["="],
+    define(Command::Compare, "compare", "compare", &["="],
         "Shows a second run side by side, without a fault or with one setting changed.")
         .group(Looking)
         .on(LAB_AND_MANUAL)
@@ -176,7 +166,7 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[may_go_on_in_other_run])
         .does(what_if::continue_in_other_run),
 
-    define_action(Action::Previous, "previous", "previous event", &[","],
+    define(Command::Previous, "previous", "previous event", &[","],
         "Steps back to the previous event that matters.")
         .group(Time)
         .on(LAB_AND_MANUAL)
@@ -184,7 +174,7 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[has_begun])
         .tries_on_run(|lab| lab.step_back(lab.skips_routine())),
 
-    define_action(Action::Next, "next", "next event", &["."],
+    define(Command::Next, "next", "next event", &["."],
         "Steps to the next event that matters, such as a timeout, a vote or a commit.")
         .group(Time)
         .on(LAB_AND_MANUAL)
@@ -228,69 +218,69 @@ pub(crate) static LAB: &[Definition] = &[
         .offered_if(&[outside_exercise])
         .does(effects::open_protocol_menu),
 
-    define_action(Action::Help, "help", "help", &["?", "f1"],
+    define(Command::Help, "help", "help", &["?", "f1"],
         "Lists the keys of this screen.")
         .on(EVERY_SCREEN)
         .global()
         .does(|state| state.cover(Overlay::Help(0))),
 
-    define_action(Action::PreviousMilestone, "previous-milestone", "previous milestone", &["["],
+    define(Command::PreviousMilestone, "previous-milestone", "previous milestone", &["["],
         "Jumps to the previous election, fault, error or failure.")
         .group(Time)
         .help(TIME, "milestone")
         .requires(&[has_begun])
         .changes_run(|lab| _ = lab.seek(Seek::Previous(None))),
 
-    define_action(Action::NextMilestone, "next-milestone", "next milestone", &["]"],
+    define(Command::NextMilestone, "next-milestone", "next milestone", &["]"],
         "Jumps to the next election, fault, error or failure.")
         .group(Time)
         .help(TIME, "milestone")
         .requires(&[may_skip_ahead])
         .does(effects::go_to_next_milestone),
 
-    define_action(Action::Slower, "slower", "slower", &["-"],
+    define(Command::Slower, "slower", "slower", &["-"],
         "Lowers the speed, down to 1/100 of real time.")
         .group(Time)
         .help(TIME, "speed")
         .requires(&[can_slow_down])
         .changes_run(|lab| _ = lab.speed.slower()),
 
-    define_action(Action::Faster, "faster", "faster", &["+"],
+    define(Command::Faster, "faster", "faster", &["+"],
         "Raises the speed, up to the limit of your computer.")
         .group(Time)
         .help(TIME, "speed")
         .requires(&[can_speed_up])
         .changes_run(|lab| _ = lab.speed.faster()),
 
-    define_action(Action::Follow, "follow", "automatic speed", &["a"],
+    define(Command::Follow, "follow", "automatic speed", &["a"],
         "Slows down for important events and speeds up between them.")
         .group(Time)
         .help(TIME, "automatic speed")
         .requires(&[has_manual_speed])
         .changes_run(effects::use_automatic_speed),
 
-    define_action(Action::GoTo, "go-to", "go to time", &["g"],
+    define(Command::GoTo, "go-to", "go to time", &["g"],
         "Jumps back or forward to a simulated time that you enter.")
         .group(Time)
         .help(TIME, "go to time")
         .requires(&[in_lab])
         .does(|state| state.ask(Prompt::text(PromptPurpose::Time))),
 
-    define_action(Action::Beginning, "beginning", "beginning", &["home"],
+    define(Command::Beginning, "beginning", "beginning", &["home"],
         "Jumps to the start of the run.")
         .group(Time)
         .help(TIME, "beginning")
         .requires(&[can_go_to_start])
         .changes_run(|lab| _ = lab.seek(Seek::Start)),
 
-    define_action(Action::Frontier, "frontier", "latest event", &["end"],
+    define(Command::Frontier, "frontier", "latest event", &["end"],
         "Jumps to the latest event simulated so far.")
         .group(Time)
         .help(TIME, "latest event")
         .requires(&[can_go_to_end])
         .changes_run(|lab| _ = lab.seek(Seek::End)),
 
-    define_action(Action::Picture, "space-time", "sequence diagram", &["c"],
+    define(Command::Picture, "space-time", "sequence diagram", &["c"],
         "Switches between the cluster and a sequence diagram of its messages.")
         .group(Looking)
         .on(LAB_AND_MANUAL)
@@ -298,21 +288,21 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[answered])
         .changes_run(|lab| lab.toggle_diagram(Picture::SpaceTime(None))),
 
-    define_action(Action::ServiceLevels, "service-levels", "service levels", &["S"],
+    define(Command::ServiceLevels, "service-levels", "service levels", &["S"],
         "Shows a service graph's success rate, latency, time to recover and SLO.")
         .group(Looking)
         .help(VIEWS, "service levels")
         .offered_if(&[has_service_levels])
         .changes_run(|lab| lab.toggle_diagram(Picture::ServiceLevels)),
 
-    define_action(Action::Observe, "observe", "point of view", &["o"],
+    define(Command::Observe, "observe", "point of view", &["o"],
         "Shows only what one node, client or monitor can observe. Press it again for the next.")
         .group(Looking)
         .help(VIEWS, "point of view")
         .requires(&[answered])
         .changes_run(lab::Lab::cycle_viewpoint),
 
-    define_action(Action::Open, "open", "open", &["enter"],
+    define(Command::Open, "open", "open", &["enter"],
         "Opens the selected node, event or list entry.")
         .group(Looking)
         .on(EVERY_SCREEN)
@@ -320,7 +310,7 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[has_selection])
         .changes_run(lab::Lab::open_selection),
 
-    define_action(Action::NextPane, "next-pane", "next pane", &["tab"],
+    define(Command::NextPane, "next-pane", "next pane", &["tab"],
         "Focuses the next pane.")
         .group(Looking)
         .on(&[Lab, Taxonomy, Design])
@@ -328,20 +318,20 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[in_lab])
         .changes_run(|lab| lab.focus_pane(1)),
 
-    define_action(Action::PreviousPane, "previous-pane", "previous pane", &["shift-tab"],
+    define(Command::PreviousPane, "previous-pane", "previous pane", &["shift-tab"],
         "Focuses the previous pane.")
         .group(Looking)
         .requires(&[in_lab])
         .changes_run(|lab| lab.focus_pane(Pane::ALL.len() - 1)),
 
-    define_action(Action::Zoom, "view", "zoom", &["v"],
+    define(Command::Zoom, "view", "zoom", &["v"],
         "Maximises the focused pane, or shows all panes again.")
         .group(Looking)
         .help(VIEWS, "zoom")
         .requires(&[in_lab])
         .changes_run(effects::toggle_zoom),
 
-    define_action(Action::Details, "details", "details", &["d"],
+    define(Command::Details, "details", "details", &["d"],
         "Switches between the overview and the details: events, clients, inspector and log.")
         .group(Looking)
         .on(&[Lab, Manual, OnCall, Debrief])
@@ -349,151 +339,151 @@ pub(crate) static LAB: &[Definition] = &[
         .requires(&[answered])
         .changes_run(lab::Lab::toggle_details),
 
-    define_action(Action::Move(Arrow::Up), "up", "up", &["up", "k"],
+    define(Command::Move(Arrow::Up), "up", "up", &["up", "k"],
         "Moves the selection up.")
         .group(Looking)
         .on(EVERY_SCREEN)
         .help(FAULTS, "choose a target")
         .does(|state| move_selection(state, Arrow::Up)),
 
-    define_action(Action::Move(Arrow::Down), "down", "down", &["down", "j"],
+    define(Command::Move(Arrow::Down), "down", "down", &["down", "j"],
         "Moves the selection down.")
         .group(Looking)
         .on(EVERY_SCREEN)
         .help(FAULTS, "choose a target")
         .does(|state| move_selection(state, Arrow::Down)),
 
-    define_action(Action::Move(Arrow::Left), "left", "left", &["left", "h"],
+    define(Command::Move(Arrow::Left), "left", "left", &["left", "h"],
         "Moves the selection left.")
         .group(Looking)
         .on(EVERY_SCREEN)
         .help(FAULTS, "choose a target")
         .does(|state| move_selection(state, Arrow::Left)),
 
-    define_action(Action::Move(Arrow::Right), "right", "right", &["right", "l"],
+    define(Command::Move(Arrow::Right), "right", "right", &["right", "l"],
         "Moves the selection right.")
         .group(Looking)
         .on(EVERY_SCREEN)
         .help(FAULTS, "choose a target")
         .does(|state| move_selection(state, Arrow::Right)),
 
-    define_action(Action::Page(Arrow::Up), "page-up", "page up", &["pageup"],
+    define(Command::Page(Arrow::Up), "page-up", "page up", &["pageup"],
         "Scrolls up one page.")
         .group(Looking)
         .on(EVERY_SCREEN)
         .does(|state| scroll_run(state, -PAGE_ROWS)),
 
-    define_action(Action::Page(Arrow::Down), "page-down", "page down", &["pagedown"],
+    define(Command::Page(Arrow::Down), "page-down", "page down", &["pagedown"],
         "Scrolls down one page.")
         .group(Looking)
         .on(EVERY_SCREEN)
         .does(|state| scroll_run(state, PAGE_ROWS)),
 
-    define_action(Action::SwitchBranch, "switch-branch", "switch branch", &[],
+    define(Command::SwitchBranch, "switch-branch", "switch branch", &[],
         "Switches to another branch of this run.")
         .group(Time)
         .offered_if(&[outside_exercise])
         .requires(&[has_branches])
         .does(effects::list_branches),
 
-    define_action(Action::Switches, "mechanisms", "mechanisms", &["M"],
+    define(Command::Switches, "mechanisms", "mechanisms", &["M"],
         "Lists the fault-tolerance mechanisms of this run and turns them on or off.")
         .group(Looking)
         .on(LAB_AND_MANUAL)
         .help(RUN, "mechanisms")
         .requires(&[in_lab])
-        .does(|state| boards::show(state, Action::Switches)),
+        .does(|state| boards::show(state, Command::Switches)),
 
-    define_action(Action::Again, "again", "run again", &["r"],
+    define(Command::Again, "again", "run again", &["r"],
         "Restarts the run with the same seed.")
         .on(LAB_AND_MANUAL)
         .help(RUN, "restart")
         .offered_if(&[outside_exercise])
         .does(effects::restart),
 
-    define_action(Action::NewSeed, "new-seed", "another seed", &[],
+    define(Command::NewSeed, "new-seed", "another seed", &[],
         "Restarts the run with a seed that you enter.")
         .offered_if(&[outside_exercise])
         .does(|state| state.ask(Prompt::text(PromptPurpose::Seed))),
 
-    define_action(Action::Share, "share", "share", &["s"],
+    define(Command::Share, "share", "share", &["s"],
         "Saves this run to a file and shows its replay token.")
         .on(&[Lab, Manual, Debrief])
         .help(RUN, "save and share")
         .offered_if(&[is_built_in])
         .does(effects::share_run),
 
-    define_action(Action::Taxonomy, "taxonomy", "failure classes", &["T"],
+    define(Command::Taxonomy, "taxonomy", "failure classes", &["T"],
         "Shows the nine failure classes, how they relate, and which protocols tolerate them.")
         .group(Looking)
         .on(&[Lab, Manual, Course, Taxonomy, Table, OnCall, Debrief, Design])
         .global()
         .help(VIEWS, "failure classes")
-        .does(|state| boards::show(state, Action::Taxonomy)),
+        .does(|state| boards::show(state, Command::Taxonomy)),
 
-    define_action(Action::Table, "table", "tolerance", &["t"],
+    define(Command::Table, "table", "tolerance", &["t"],
         "Shows which protocols tolerate which failure classes, as measured.")
         .group(Looking)
         .on(&[Lab, Taxonomy, Table])
         .global()
         .help(VIEWS, "tolerance")
-        .does(|state| boards::show(state, Action::Table)),
+        .does(|state| boards::show(state, Command::Table)),
 
-    define_action(Action::Lattice, "lattice", "lattice", &["L"],
+    define(Command::Lattice, "lattice", "lattice", &["L"],
         "Shows which failure classes can simulate which others, with a run as evidence for each.")
         .group(Looking)
         .on(&[Lab, Taxonomy, Table])
         .global()
-        .does(|state| boards::show(state, Action::Lattice)),
+        .does(|state| boards::show(state, Command::Lattice)),
 
-    define_action(Action::Remedies, "remedies", "mechanism effects", &["R"],
+    define(Command::Remedies, "remedies", "mechanism effects", &["R"],
         "Measures each mechanism against each failure class, with the mechanism on and off.")
         .group(Looking)
         .on(&[Lab, Taxonomy, Table])
         .global()
-        .does(|state| boards::show(state, Action::Remedies)),
+        .does(|state| boards::show(state, Command::Remedies)),
 
-    define_action(Action::Palette, "palette", "search", &[":", "/", "ctrl-p"],
+    define(Command::Palette, "palette", "search", &[":", "/", "ctrl-p"],
         "Finds any lesson, outage, scenario, term or action, or changes a setting: nodes=4.")
         .on(EVERY_SCREEN)
         .global()
         .does_with_command(effects::search),
 
-    define_action(Action::Home, "home", "home screen", &["H"],
+    define(Command::Home, "home", "home screen", &["H"],
         "Goes to the home screen. The run stays open.")
         .on(EVERY_SCREEN)
         .global()
         .requires(&[outside_home])
         .does(effects::go_home),
 
-    define_action(Action::Theme, "theme", "next theme", &[],
+    define(Command::Theme, "theme", "next theme", &[],
         "Switches to the next theme.")
         .on(EVERY_SCREEN)
         .global()
         .does(effects::next_theme),
 
-    define_action(Action::Mouse, "mouse", "mouse", &[],
+    define(Command::Mouse, "mouse", "mouse", &[],
         "Turns mouse capture off, so that you can select text, or on again.")
         .on(EVERY_SCREEN)
         .global()
         .does(effects::toggle_mouse),
 
-    define_action(Action::Motion, "motion", "motion", &[],
+    define(Command::Motion, "motion", "motion", &[],
         "Turns the animation of messages on or off.")
         .does(effects::toggle_motion),
 
-    define_action(Action::Back, "back", "leave", &["esc"],
+    define(Command::Back, "back", "leave", &["esc"],
         "Leaves this view or screen. It never quits.")
         .on(EVERY_SCREEN)
         .does(common_keys::leave),
 
-    define_action(Action::Suspend, "suspend", "suspend", &["ctrl-z"],
+    define(Command::Suspend, "suspend", "suspend", &["ctrl-z"],
         "Suspends the program. Run `fg` to resume it.")
         .on(EVERY_SCREEN)
         .global()
         .does(|state| state.suspend = true),
 
-    define_action(Action::Quit, "quit", "quit", &["q"],
+    define(Command::Quit, "quit", "quit", &["q"],
         "Quits. It asks first if work would be lost.")
         .on(EVERY_SCREEN)
         .global()

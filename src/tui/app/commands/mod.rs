@@ -16,9 +16,10 @@ pub(crate) mod screens;
 use self::conditions::Requirement;
 use crate::tui::app::controllers::drive_lesson;
 use crate::tui::app::state::State;
-use crate::tui::input::action;
-use crate::tui::input::action::{Action, Group};
+use crate::tui::input::command::Group;
 use crate::tui::input::command::{CLASSES, Command, Scope};
+use crate::tui::input::command_names;
+use crate::tui::input::fault_keys;
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
@@ -141,35 +142,33 @@ impl Definition {
 
 impl Command {
     /// Lists every command that a keymap can bind.
-    pub fn definitions() -> impl Iterator<Item = &'static Definition> {
+    pub(crate) fn definitions() -> impl Iterator<Item = &'static Definition> {
         lab::LAB.iter().chain(screens::TALK).chain(screens::SCREENS)
     }
 
-    /// Lists the commands that the help and the search offer: all but the older aliases.
-    pub fn advertised() -> impl Iterator<Item = &'static Definition> {
+    /// Lists the commands that the help and the search offer: all but the second keys.
+    pub(crate) fn advertised() -> impl Iterator<Item = &'static Definition> {
         Command::definitions()
             .filter(|definition| definition.command.current() == definition.command)
     }
 
     /// Finds a command by a name that a keymap file may use.
     pub fn find(name: &str) -> Option<Command> {
-        let name = action::current_name(name);
+        let name = command_names::current_name(name);
         Command::definitions()
             .find(|definition| {
-                definition.id == name || action::normalise_name(definition.name) == name
+                definition.id == name || command_names::normalise_name(definition.name) == name
             })
             .map(|definition| definition.command)
     }
 
     /// Returns the definition. A choice from a menu or the search shares the definition of the
     /// command that opens the list.
-    pub fn definition(self) -> &'static Definition {
+    pub(crate) fn definition(self) -> &'static Definition {
         let command = match self {
-            Command::Action(Action::Class('1'..='9')) => self,
-            Command::Action(Action::Class(_) | Action::Inject(..)) => CLASSES[0],
-            Command::Action(Action::Listed(_) | Action::Term(_) | Action::Themed(_)) => {
-                Command::PALETTE
-            }
+            Command::Class('1'..='9') => self,
+            Command::Class(_) | Command::Inject(..) => CLASSES[0],
+            Command::Listed(_) | Command::Term(_) | Command::Themed(_) => Command::Palette,
             _ => self,
         };
         Command::definitions()
@@ -177,8 +176,14 @@ impl Command {
             .expect("every command is defined")
     }
 
-    pub fn applies_in(self, scope: Scope) -> bool {
+    pub(crate) fn applies_in(self, scope: Scope) -> bool {
         self.definition().scopes.contains(&scope)
+    }
+
+    /// Returns whether the command acts on a run or a talk, and not on one particular screen.
+    pub(crate) fn is_of_lab(self) -> bool {
+        let mut definitions = lab::LAB.iter().chain(screens::TALK);
+        !self.is_contextual() && definitions.any(|definition| definition.command == self)
     }
 
     pub fn is_global(self) -> bool {
@@ -186,9 +191,9 @@ impl Command {
     }
 
     /// Returns why the command is unavailable on the home screen or with the open run, if it is.
-    pub fn unavailable_reason(self, context: &Context<'_>) -> Option<Text> {
-        if let Command::Action(Action::Class(digit) | Action::Inject(digit, _)) = self
-            && action::classes(digit).next().is_none()
+    pub(crate) fn unavailable_reason(self, context: &Context<'_>) -> Option<Text> {
+        if let Command::Class(digit) | Command::Inject(digit, _) = self
+            && fault_keys::classes(digit).next().is_none()
         {
             return Some("There is no such failure class.");
         }
@@ -228,7 +233,7 @@ impl Context<'_> {
             Front::Manual(lab) if command.is_global() || self.is_offered(command) => {
                 let manual_refusal = manual_offers::refusal(lab, command);
                 // Manual mode has its own use for Enter, so the lab's conditions do not apply.
-                if command == Command::OPEN {
+                if command == Command::Open {
                     return manual_refusal;
                 }
                 manual_refusal.or_else(|| command.unavailable_reason(self))
@@ -269,7 +274,7 @@ impl Context<'_> {
             let Some(help) = first.help.filter(|help| help.heading == heading) else { continue };
 
             // In a talk, the restart key returns to the talk's current step.
-            let returns_to_talk = self.presenter.is_some() && first.command == Action::Again.into();
+            let returns_to_talk = self.presenter.is_some() && first.command == Command::Again;
             offers.push(Offer {
                 commands: row.iter().map(|definition| definition.command).collect(),
                 label: if returns_to_talk { "back to the talk" } else { help.label },
@@ -291,6 +296,27 @@ mod tests {
                 assert_eq!(Command::find(name), Some(definition.command), "{name}");
             }
             assert_eq!(definition.command.definition().id, definition.id);
+        }
+    }
+
+    #[test]
+    fn every_command_is_found_by_its_names() {
+        for definition in lab::LAB.iter().chain(screens::TALK) {
+            for name in [definition.id, definition.name] {
+                assert_eq!(Command::find(name), Some(definition.command), "{name}");
+            }
+            assert!(definition.description.ends_with('.'), "{}", definition.description);
+        }
+        for (former, id) in command_names::FORMER_NAMES {
+            assert_eq!(Command::find(former).map(|found| found.definition().id), Some(id));
+        }
+    }
+
+    #[test]
+    fn every_fault_class_has_a_command_named_after_it() {
+        for class in crate::faults::FAULTS {
+            let name = Command::Class(class.digit).definition().name;
+            assert!(name.contains(class.title()), "{}", class.name);
         }
     }
 }

@@ -14,14 +14,14 @@ use super::conditions::{
 };
 use super::{Definition, Keys, Text, define, effects};
 use crate::tui::app::controllers::manual;
-use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Scope::{
     Course, Debrief, Design, Exercise, Manual, OnCall, Table, Talk, Taxonomy,
 };
+use crate::tui::input::command::TalkAction;
 use crate::tui::input::command::{Command, Former};
 
 const fn define_talk(action: TalkAction, id: Text, keys: Keys, description: Text) -> Definition {
-    define(Command::Action(Action::Talk(action)), id, id, keys, description)
+    define(Command::Talk(action), id, id, keys, description)
         .on(&[Talk])
         .offered_if(&[in_talk])
         .does_with_command(effects::control_talk)

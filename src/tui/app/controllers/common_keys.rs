@@ -15,8 +15,8 @@ use super::{
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::boards::Board;
 use crate::tui::exercise::GlossaryOverlay;
-use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
+use crate::tui::input::command::TalkAction;
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::lab::lesson_controller::LessonController;
@@ -39,7 +39,7 @@ pub(crate) fn perform(state: &mut State, command: Command) {
         }
     }
 
-    if !state.overlay.is_some() {
+    if state.overlay.is_none() {
         let is_handled = offer_to_screen_or_exercise(state, command);
         if is_handled {
             return;
@@ -84,7 +84,7 @@ fn leave_home(state: &mut State) {
         return;
     }
 
-    if state.lab.is_some() || state.app().top().is_some() {
+    if state.lab.is_some() || state.app.top().is_some() {
         state.open_screen = OpenScreen::Lab;
     } else if state.is_presenting() {
         navigate_talk::resume(state);
@@ -131,7 +131,7 @@ fn leave_view(state: &mut State) {
         lab.focus = Pane::Grid;
     } else if lab.has_own_selection() {
         lab.reset_target();
-        let key = state.keymap.key(Action::Back);
+        let key = state.keymap.key(Command::Back);
         state.show_toast(format!("The target is reset. Press {key} again to leave."));
     } else {
         leave_run(state);
@@ -147,7 +147,7 @@ fn leave_run(state: &mut State) {
         return_to_incident(state);
     } else if lab.is_some_and(Lab::has_earlier) {
         what_if::return_to_earlier_run(state);
-    } else if state.app().top().is_some() {
+    } else if state.app.top().is_some() {
         state.discard_run(State::reveal_screen);
     } else {
         return_home(state);
@@ -174,7 +174,7 @@ fn return_home(state: &mut State) {
 /// Goes back one step. If the screen has no steps, leaves it.
 pub(crate) fn step_back(state: &mut State) {
     if state.overlay.is_some() {
-        return app::update(state, Action::Back);
+        return app::perform(state, Command::Back);
     }
     let has_undone_jump = explanation_jumps::jump_back(state);
     if has_undone_jump {
@@ -186,15 +186,15 @@ pub(crate) fn step_back(state: &mut State) {
             return state.show_toast("This is the home screen.");
         }
         Front::Exercise(..) => return state.show_toast("There is no way back from this step."),
-        Front::Slide(..) => Action::Talk(TalkAction::Previous),
+        Front::Slide(..) => Command::Talk(TalkAction::Previous),
         Front::Incident(lab) => match lab.incident.shown().map(|player| player.page) {
-            Some(Page::Cascade | Page::Chart) => Action::PreviousMilestone,
-            _ => Action::Back,
+            Some(Page::Cascade | Page::Chart) => Command::PreviousMilestone,
+            _ => Command::Back,
         },
-        Front::Manual(_) | Front::Lab(_) => Action::Previous,
-        Front::Home | Front::Board(_) | Front::Screen(_) | Front::Explanation(_) => Action::Back,
+        Front::Manual(_) | Front::Lab(_) => Command::Previous,
+        Front::Home | Front::Board(_) | Front::Screen(_) | Front::Explanation(_) => Command::Back,
     };
-    app::update(state, action);
+    app::perform(state, action);
 }
 
 /// Goes from the screen in front towards the overview of an ordinary run.
@@ -214,10 +214,10 @@ pub(crate) fn open_lab(state: &mut State) {
         Front::Screen(_) if state.lab.is_some() => state.handle_requests(vec![Request::Close]),
         Front::Screen(_) => {
             state.open_running_cluster();
-            let back = state.keymap.key(Action::Back);
+            let back = state.keymap.key(Command::Back);
             state.show_toast(format!("This is a new cluster. {back} takes you back."));
         }
-        Front::Board(_) => app::update(state, Action::Open),
+        Front::Board(_) => app::perform(state, Command::Open),
         Front::Explanation(_) => {
             open_explanation::close(state);
             // If an exercise was behind the explanation, leave that for the lab too.
@@ -253,7 +253,7 @@ fn leave_incident(state: &mut State) {
     lab.running = false;
     lab.refresh();
 
-    let back = state.keymap.key(Action::Back);
+    let back = state.keymap.key(Command::Back);
     state
         .show_toast(format!("Here, one second is one minute of the outage. {back} returns to it."));
 }

@@ -18,7 +18,7 @@ use crate::tui::results::ExamResult;
 use crate::tui::{Options, Start, State, app};
 
 pub(super) fn begin(name: &str) -> State {
-    State::new(Start::Lesson(name.into()), Options::default()).expect("the standard keys")
+    State::new(Start::Lesson(name.into()), Options::default())
 }
 
 pub(super) fn guide(state: &State) -> &LessonController {
@@ -41,7 +41,7 @@ fn answer(state: &mut State, is_right: bool) {
 /// Calls every case a false alarm, and tries to change each answer afterwards.
 fn sit_exam(knows_designs: bool) -> String {
     let mut state = begin(EXAM);
-    while state.app().top_as::<ExamResult>().is_none() {
+    while state.app.top_as::<ExamResult>().is_none() {
         if state.screen().is_some() {
             while state.is_busy() {
                 app::tick(&mut state, 33_000, &mut || true);
@@ -79,7 +79,7 @@ fn an_exam_that_is_opened_again_leaves_no_old_case_behind() {
         app::input(&mut state, Code::Enter);
     }
     state.open(Start::Lesson(EXAM.into()));
-    assert!(state.app().top().is_none());
+    assert!(state.app.top().is_none());
 }
 
 #[test]
@@ -94,16 +94,16 @@ fn each_attempt_has_other_cases() {
 fn every_lesson_after_the_first_ends_in_practice() {
     for (name, _) in &LESSONS[1..COURSE] {
         let mut state = begin(name);
-        while state.app().top_as::<LessonScreen>().is_some_and(|it| !it.player.is_over) {
+        while state.app.top_as::<LessonScreen>().is_some_and(|it| !it.player.is_over) {
             for key in [Code::Char('x'), Code::Enter] {
                 _ = app::input(&mut state, key);
             }
         }
         app::input(&mut state, Code::Char('p'));
         assert!(state.screen().is_some());
-        match state.app().top_as::<OnCall>() {
+        match state.app.top_as::<OnCall>() {
             Some(case) => assert!(classes_taught(name).contains(&case.number.class())),
-            None => assert!(state.app().top_as::<Designer>().is_some()),
+            None => assert!(state.app.top_as::<Designer>().is_some()),
         }
     }
 }
@@ -135,7 +135,7 @@ fn a_case_of_the_exam_does_not_show_its_number() {
     while state.screen().is_none() {
         app::input(&mut state, Code::Enter);
     }
-    let number = state.app().top_as::<OnCall>().expect("a case").number.to_string();
+    let number = state.app.top_as::<OnCall>().expect("a case").number.to_string();
     assert!(number.len() > 3 && !screen(&mut state).contains(&number));
     while state.is_busy() {
         app::tick(&mut state, 33_000, &mut || true);

@@ -23,7 +23,6 @@ use crate::tui::app::state::{Overlay, State};
 use crate::tui::background::Background;
 use crate::tui::course::LessonScreen;
 use crate::tui::exercise::GlossaryOverlay;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope, UP_DOWN};
 use crate::tui::input::{Code, Key};
 use crate::tui::lab::Lab;
@@ -79,7 +78,7 @@ fn resume_course_lesson(
     file_error: Option<String>,
 ) {
     let progress = state.progress(name);
-    let player = Player::resume_with(lesson, progress, state.app().meter());
+    let player = Player::resume_with(lesson, progress, state.app.meter());
     if !player.meter.commit() {
         return state.show_toast(STOPPED);
     }
@@ -119,7 +118,7 @@ fn resume_tutor(
     lesson: Lesson,
     progress: LessonProgress,
 ) -> Option<(Tutor, Session)> {
-    let meter = state.app().meter();
+    let meter = state.app.meter();
     let mut resuming = Background::start(move || Tutor::resume(lesson.clone(), progress.clone()));
     let mut resumed = None;
     while resumed.is_none() && !meter.must_stop() {
@@ -179,7 +178,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let Some(lab) = state.shown_lab() else { return false };
     let Some(exercise) = lab.exercise.as_deref() else { return false };
-    if command == Command::OPEN
+    if command == Command::Open
         && let Some(index) = exercise.selected
     {
         choose(state, index);
@@ -195,15 +194,15 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     }
 
     match command {
-        Command::Action(Action::Run) if exercise.attempt().is_some_and(Attempt::has_result) => {
+        Command::Run if exercise.attempt().is_some_and(Attempt::has_result) => {
             lab.replay_attempt();
         }
         // The goal is missed and the run accepts no more commands, so start over with a hint.
-        Command::OPEN if exercise.has_missed_goal(lab.session()) && exercise.locked().is_some() => {
+        Command::Open if exercise.has_missed_goal(lab.session()) && exercise.locked().is_some() => {
             step(state, Input::Restart);
             perform(state, Command::Hint);
         }
-        Command::OPEN if exercise.offers(Command::Hint) => step(state, Input::Hint),
+        Command::Open if exercise.offers(Command::Hint) => step(state, Input::Hint),
         Command::SkipTask => match exercise.after_skipping() {
             Some(next) if exercise.offers(command) => open(state, next),
             _ => return false,
@@ -392,12 +391,12 @@ pub(crate) fn reload(state: &mut State) {
 }
 
 fn reload_course_lesson(state: &mut State) {
-    let Some(screen) = state.app().top_as::<LessonScreen>() else { return };
+    let Some(screen) = state.app.top_as::<LessonScreen>() else { return };
     let Some(file) = load_user_lessons::find(state, &screen.name) else { return };
     let revised_lesson = file.lesson.as_ref().and_then(Lesson::course_lesson);
     let file_error = file.error.clone();
 
-    let Some(screen) = state.app_mut().top_as_mut::<LessonScreen>() else { return };
+    let Some(screen) = state.app.top_as_mut::<LessonScreen>() else { return };
     screen.file_error = file_error;
     if let Some(lesson) = revised_lesson {
         let requests = screen.revise(lesson);

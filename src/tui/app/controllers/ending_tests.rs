@@ -25,7 +25,7 @@ fn begin_exam() -> State {
 }
 
 fn diagnose(state: &mut State, knows: bool) {
-    let number = state.app().top_as::<OnCall>().expect("a case is open").number;
+    let number = state.app.top_as::<OnCall>().expect("a case is open").number;
     let answer = &Dealer::deal(number).answers[0];
     let is_overload = answer.accepted().iter().any(|class| class.digit() == '9');
     let wrong = if is_overload { '6' } else { '9' };
@@ -36,7 +36,7 @@ fn diagnose(state: &mut State, knows: bool) {
 /// Misses the first `cases` cases and the first `decisions` decisions, and gets the others right.
 fn sit(state: &mut State, mut cases: usize, decisions: usize) -> Vec<Miss> {
     let mut missed = Vec::new();
-    while state.app().top_as::<ExamResult>().is_none() {
+    while state.app.top_as::<ExamResult>().is_none() {
         if state.screen().is_some() {
             diagnose(state, cases == 0);
             cases = cases.saturating_sub(1);

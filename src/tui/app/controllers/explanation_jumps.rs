@@ -7,7 +7,7 @@ use super::open_explanation::is_open;
 use crate::lab::Seek;
 use crate::sim::Instant;
 use crate::tui::app::state::State;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::lab::explained::Jump;
 use crate::tui::lab::remedy_search::RemedySearch;
 
@@ -21,17 +21,17 @@ pub(super) fn jump_to_sentence(state: &mut State, time: Instant) {
     lab.why.jump = Some(Jump { origin, destination });
     lab.refresh();
 
-    let back = state.keymap.key(Action::PreviousMilestone);
+    let back = state.keymap.key(Command::PreviousMilestone);
     state.overlay = None;
     state.show_toast(format!("This is the run at {time}. Press {back} to go back."));
 }
 
 /// Handles the two keys that seek to the moment at which the explained failure's probability rose
 /// most steeply, and back to the previous position. Returns whether the action was handled.
-pub(crate) fn handle_jump_key(state: &mut State, action: Action) -> bool {
+pub(crate) fn handle_jump_key(state: &mut State, action: Command) -> bool {
     match action {
-        Action::NextMilestone if is_open(state) => jump_to_turning_point(state),
-        Action::PreviousMilestone if !is_open(state) => jump_back(state),
+        Command::NextMilestone if is_open(state) => jump_to_turning_point(state),
+        Command::PreviousMilestone if !is_open(state) => jump_back(state),
         _ => false,
     }
 }
@@ -51,7 +51,7 @@ fn jump_to_turning_point(state: &mut State) -> bool {
     lab.why.jump = None;
     lab.refresh();
 
-    let back = state.keymap.key(Action::PreviousMilestone);
+    let back = state.keymap.key(Command::PreviousMilestone);
     state.overlay = None;
     state.show_toast(format!("This is the turning point. Press {back} to go back."));
     true

@@ -41,7 +41,7 @@ pub(super) fn start(start: Start) -> State {
         today: || TODAY.get(),
         ..Options::default()
     };
-    let mut state = State::new(start, options).expect("the standard keys");
+    let mut state = State::new(start, options);
     open_home_selection::list(&mut state);
     state
 }

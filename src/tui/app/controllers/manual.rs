@@ -10,7 +10,6 @@ use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::script::{Interception, Sentence};
 use crate::tui::app::scrolling::{DIAGRAM_ROWS, scroll_diagram};
 use crate::tui::app::state::State;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, SelectedMessage};
 use crate::tui::screen_context::manual_offers::NO_MESSAGE;
@@ -50,7 +49,7 @@ pub(crate) fn toggle(state: &mut State) {
     let Some(lab) = &state.lab else { return };
     let stop_is_only_command = lab.is_in_manual_mode() && lab.session().commands().len() == 1;
     if stop_is_only_command && !lab.is_quiet() {
-        let key = state.keymap.key(Action::Again);
+        let key = state.keymap.key(Command::Again);
         state.show_toast(format!(
             "Earlier messages are still in flight. For a clean start, press {key}."
         ));
@@ -90,13 +89,13 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             select_member(lab, command);
             Ok(())
         }),
-        Command::Action(Action::Picture) => change_run(state, |lab| {
+        Command::Picture => change_run(state, |lab| {
             lab.manual.shows_stage = !lab.manual.shows_stage;
             Ok(())
         }),
-        Command::OPEN => change_run(state, advance),
-        Command::Action(Action::Run | Action::Next) => change_run(state, |lab| play(lab, command)),
-        Command::Action(Action::Previous) => change_run(state, undo),
+        Command::Open => change_run(state, advance),
+        Command::Run | Command::Next => change_run(state, |lab| play(lab, command)),
+        Command::Previous => change_run(state, undo),
         _ => return false,
     }
     true
@@ -104,7 +103,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
 
 fn report_refusal(state: &mut State, command: Command, reason: &str) {
     let key = state.context().hints().name(Command::Manual);
-    if command == Action::Run.into() && !key.is_empty() {
+    if command == Command::Run && !key.is_empty() {
         state.show_toast(format!(
             "No message is in flight. Send a request, fire a timeout, or press {key} to let it run."
         ));
@@ -130,9 +129,9 @@ pub(crate) fn on_message(state: &mut State, command: Command) {
 /// Plays the script, delivers the selected message or finishes a service's work, whichever applies.
 fn advance(lab: &mut Lab) -> Result<(), String> {
     if lab.follows_script() {
-        play(lab, Command::OPEN)
+        play(lab, Command::Open)
     } else if lab.selected_message().is_some() {
-        act_on_message(lab, Command::OPEN)
+        act_on_message(lab, Command::Open)
     } else {
         finish_work(lab)
     }
@@ -142,7 +141,7 @@ fn advance(lab: &mut Lab) -> Result<(), String> {
 /// playing.
 fn play(lab: &mut Lab, command: Command) -> Result<(), String> {
     let was_running = std::mem::take(&mut lab.running);
-    if was_running && command == Action::Run.into() {
+    if was_running && command == Command::Run {
         return Ok(());
     }
 
@@ -152,7 +151,7 @@ fn play(lab: &mut Lab, command: Command) -> Result<(), String> {
         return Err(NO_MESSAGE.to_owned());
     }
 
-    let is_single_step = command == Action::Next.into();
+    let is_single_step = command == Command::Next;
     lab.running = !is_single_step;
     lab.manual.is_single_step = is_single_step;
     Ok(())
@@ -236,7 +235,7 @@ fn act_on_message(lab: &mut Lab, command: Command) -> Result<(), String> {
 
     let sentence = match command {
         // A message that would arrive next anyway needs no line in the script.
-        Command::OPEN if arrives_next => return play(lab, Action::Next.into()),
+        Command::Open if arrives_next => return play(lab, Command::Next),
         Command::Drop => Sentence::Intercept(Interception::Drop, pattern),
         Command::Hold => Sentence::Intercept(Interception::Hold, pattern),
         Command::Duplicate => Sentence::Intercept(Interception::Duplicate, pattern),

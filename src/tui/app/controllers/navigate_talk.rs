@@ -18,7 +18,8 @@ use crate::lab::Session;
 use crate::talks::{SavedTalk, TalkPosition};
 use crate::tui::app::state::State;
 use crate::tui::cast::motion;
-use crate::tui::input::action::{Action, TalkAction};
+use crate::tui::input::command::Command;
+use crate::tui::input::command::TalkAction;
 use crate::tui::lab::PlaybackBounds;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
@@ -49,7 +50,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
         TalkAction::Replay => replay_step(state),
         TalkAction::Resume => resume(state),
         TalkAction::Vote => {
-            if is_at_question(state) && !state.overlay.is_some() {
+            if is_at_question(state) && state.overlay.is_none() {
                 state.ask(Prompt::text(PromptPurpose::VOTE_COUNTS));
             }
         }
@@ -92,7 +93,7 @@ pub(super) fn is_uncovered(state: &State) -> bool {
         || lab.shows_detail_panes
         || lab.is_comparing()
         || lab.viewpoint.is_some();
-    is_on_script(state) && !state.overlay.is_some() && !shows_other_view
+    is_on_script(state) && state.overlay.is_none() && !shows_other_view
 }
 
 /// Returns whether the talk is paused at a question.
@@ -128,7 +129,7 @@ fn advance(state: &mut State) {
         play(state, next);
     } else {
         jump_to(state, current);
-        let quit = state.keymap.key(Action::Quit);
+        let quit = state.keymap.key(Command::Quit);
         state.show_toast(format!("End of the talk. Press {quit} to quit."));
     }
 }
@@ -154,7 +155,7 @@ pub fn stand(state: &mut State, stop: TalkPosition) {
 
 /// Shows the run as it is at `stop`, without playing the events that lead there.
 pub(crate) fn jump_to(state: &mut State, stop: TalkPosition) {
-    let meter = state.app().meter();
+    let meter = state.app.meter();
     let Some(presenter) = state.presenter.as_deref_mut() else { return };
 
     if let Some(deck) = &mut presenter.deck {
@@ -187,7 +188,7 @@ fn play(state: &mut State, stop: TalkPosition) {
 /// Shows a slide, and starts its motion.
 fn start_slide(state: &mut State, stop: TalkPosition) {
     jump_to(state, stop);
-    if state.app().meter().has_stopped() || state.options.reduced_motion {
+    if state.app.meter().has_stopped() || state.options.reduced_motion {
         return;
     }
     if let Some(presenter) = state.presenter.as_deref_mut() {

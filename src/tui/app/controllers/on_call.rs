@@ -30,7 +30,7 @@ pub fn open_link(state: &mut State, fragment: &str) -> Option<Result<(), String>
 
 /// Opens the case `number`. Without one, chooses a new case at `level` or at the learner's own.
 pub(crate) fn open(state: &mut State, number: Option<CaseNumber>, level: Option<Level>) {
-    let (case, read_error) = OnCall::deal(number, level, state.app().top_as(), &state.options);
+    let (case, read_error) = OnCall::deal(number, level, state.app.top_as(), &state.options);
     state.open_screen(case);
     if let Some(message) = read_error {
         state.show_toast(message);

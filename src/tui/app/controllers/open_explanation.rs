@@ -14,7 +14,7 @@ use crate::narration::subject::Subject;
 use crate::oracles::{Finding, Severity};
 use crate::tui::app::scrolling::{DIAGRAM_ROWS, scroll_diagram};
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::Arrow;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::explained::WhyCursor;
@@ -137,7 +137,7 @@ fn analyse_open_page(lab: &mut Lab) {
         .position(covers_failure)
         .or_else(|| lab.explanations.iter().position(|chain| chain.finding.same(&finding)));
     match cached_index {
-        Some(index) if !lab.analysis.is_some() => reuse_chain(lab, index),
+        Some(index) if lab.analysis.is_none() => reuse_chain(lab, index),
         _ => lab.analysis = Some(CauseAnalysis::of_episode(lab.session(), &finding, &related)),
     }
 }
@@ -201,35 +201,31 @@ pub(super) fn is_error(finding: &Finding) -> bool {
 
 /// Returns whether the explanation has dealt with the command. One that it has no use for closes it.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
-    if matches!(command, Command::HELP | Command::PALETTE) {
+    if matches!(command, Command::Help | Command::Palette) {
         return false;
     }
 
-    if let Command::Action(action) = command {
-        let has_navigated = navigate(state, action);
-        if has_navigated {
-            return true;
-        }
-        let has_jumped = handle_jump_key(state, action);
-        if has_jumped {
-            return true;
-        }
+    let has_navigated = navigate(state, command);
+    if has_navigated {
+        return true;
+    }
+    let has_jumped = handle_jump_key(state, command);
+    if has_jumped {
+        return true;
     }
 
     match command {
-        Command::BACK | Command::Action(Action::Why) => close(state),
-        Command::Action(Action::Remedy)
-            if command.unavailable_reason(&state.context()).is_none() =>
-        {
+        Command::Back | Command::Why => close(state),
+        Command::Remedy if command.unavailable_reason(&state.context()).is_none() => {
             try_fix::rerun_with_fix(state);
         }
-        Command::OPEN if state.lab.as_deref().is_some_and(Lab::has_reached_goal) => {
+        Command::Open if state.lab.as_deref().is_some_and(Lab::has_reached_goal) => {
             drive_lesson::step(state, Input::Next);
         }
         _ => {
             state.overlay = None;
             // Enter only closes the panel. Any other command also has its usual effect.
-            return command == Command::OPEN;
+            return command == Command::Open;
         }
     }
     true
@@ -237,9 +233,9 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
 
 /// Selects a page or a sentence, goes to its moment, or shows or scrolls the counts and times.
 /// Returns whether the action was handled.
-fn navigate(state: &mut State, action: Action) -> bool {
+fn navigate(state: &mut State, action: Command) -> bool {
     let Some(lab) = state.shown_lab() else { return false };
-    if action == Action::NextPane && lab.why.questions.count() > 0 {
+    if action == Command::NextPane && lab.why.questions.count() > 0 {
         turn_page(lab);
         return true;
     }
@@ -247,7 +243,7 @@ fn navigate(state: &mut State, action: Action) -> bool {
     let Some(selected) = lab.selected_sentence() else {
         // The page has no sentences yet. If it is waiting for its reruns, swallow the navigation
         // keys, which would otherwise close the panel.
-        return lab.is_cause_withheld() && matches!(action, Action::Move(_) | Action::Details);
+        return lab.is_cause_withheld() && matches!(action, Command::Move(_) | Command::Details);
     };
     let sentences = lab.sentences();
     let selected_time = sentences[selected].at;
@@ -256,21 +252,21 @@ fn navigate(state: &mut State, action: Action) -> bool {
     let shows_details = cursor.shows_details;
 
     match action {
-        Action::Details => lab.why.cursor = WhyCursor { shows_details: !shows_details, ..cursor },
-        Action::Back if shows_details => {
+        Command::Details => lab.why.cursor = WhyCursor { shows_details: !shows_details, ..cursor },
+        Command::Back if shows_details => {
             lab.why.cursor = WhyCursor { shows_details: false, ..cursor }
         }
-        Action::Page(Arrow::Up) => scroll_diagram(state, -DIAGRAM_ROWS),
-        Action::Page(_) => scroll_diagram(state, DIAGRAM_ROWS),
-        Action::Move(Arrow::Up) if shows_details => scroll_diagram(state, -1),
-        Action::Move(Arrow::Down) if shows_details => scroll_diagram(state, 1),
-        Action::Move(Arrow::Up) => {
+        Command::Page(Arrow::Up) => scroll_diagram(state, -DIAGRAM_ROWS),
+        Command::Page(_) => scroll_diagram(state, DIAGRAM_ROWS),
+        Command::Move(Arrow::Up) if shows_details => scroll_diagram(state, -1),
+        Command::Move(Arrow::Down) if shows_details => scroll_diagram(state, 1),
+        Command::Move(Arrow::Up) => {
             lab.why.cursor = WhyCursor { sentence: Some(selected.saturating_sub(1)), ..cursor };
         }
-        Action::Move(Arrow::Down) => {
+        Command::Move(Arrow::Down) => {
             lab.why.cursor = WhyCursor { sentence: Some(last.min(selected + 1)), ..cursor };
         }
-        Action::Open if !shows_details && !lab.is_in_exercise() => {
+        Command::Open if !shows_details && !lab.is_in_exercise() => {
             jump_to_sentence(state, selected_time);
         }
         _ => return false,

@@ -12,9 +12,8 @@ use crate::sim::Instant;
 use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::boards::{Board, BoardRequest, Remedies, Taxonomy};
-use crate::tui::input::action;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
+use crate::tui::input::fault_keys;
 use crate::tui::lab::{Lab, new_branch_message};
 use crate::tui::screen_context::screen::Commands;
 use crate::tui::screen_context::startup_options;
@@ -22,7 +21,7 @@ use crate::tui::screen_context::startup_options::Start;
 
 /// Opens the full-screen page that `action` asks for, restoring any results that it computed
 /// earlier.
-pub(crate) fn show(state: &mut State, action: Action) {
+pub(crate) fn show(state: &mut State, action: Command) {
     // Esc leads from every tab back to the taxonomy, if the user came from there.
     let taxonomy = match state.overlay.take() {
         Some(Overlay::Board(board @ Board::Taxonomy(_))) => Some(board),
@@ -31,20 +30,20 @@ pub(crate) fn show(state: &mut State, action: Action) {
     };
 
     let board = match action {
-        Action::Taxonomy => {
+        Command::Taxonomy => {
             taxonomy.unwrap_or_else(|| Board::Taxonomy(Taxonomy::new(state.lab.as_deref())))
         }
-        Action::Table => {
+        Command::Table => {
             let mut table = state.table.take().unwrap_or_default();
             table.open_from(taxonomy);
             Board::Table(table)
         }
-        Action::Lattice => {
+        Command::Lattice => {
             let mut lattice = state.lattice.take().unwrap_or_default();
             lattice.opener = taxonomy;
             Board::Lattice(lattice)
         }
-        Action::Remedies => {
+        Command::Remedies => {
             let protocol =
                 state.scenario().map_or("raft", |scenario| scenario.protocol.entry().name);
             let cached = state.remedies.take().filter(|remedies| remedies.is_of(protocol));
@@ -124,18 +123,18 @@ const INJECT_AT: Instant = Instant(2_000_000);
 /// Starts the default cluster and injects the default fault of the failure class bound to the key
 /// `digit`.
 pub(in crate::tui::app) fn start_with_fault(state: &mut State, digit: char) {
-    let Some(variant) = action::variants(digit).next() else { return };
+    let Some(variant) = fault_keys::variants(digit).next() else { return };
     leave(state);
-    let injection = Action::Inject(digit, variant.letter);
+    let injection = Command::Inject(digit, variant.letter);
     state.discard_run(move |state| open_cluster_and_inject(state, injection));
 }
 
-fn open_cluster_and_inject(state: &mut State, injection: Action) {
+fn open_cluster_and_inject(state: &mut State, injection: Command) {
     let seed = 1;
     let mut session = Session::new(startup_options::first_run(), seed);
     session.advance_to(INJECT_AT, u64::MAX);
     state.open_run(Lab::new(session, startup_options::FIRST_RUN.to_owned()));
-    app::update(state, injection);
+    app::perform(state, injection);
 
     // The same key recreates this run, so mark it as saved. Trying the next class then needs no
     // confirmation.
@@ -155,7 +154,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
         None if is_board_command => app::keys::refuse(state),
         None => {
             // These commands open something else, which the board would cover.
-            if let Command::Action(Action::Home | Action::Listed(_) | Action::Term(_)) = command {
+            if let Command::Home | Command::Listed(_) | Command::Term(_) = command {
                 leave(state);
             }
             return false;

@@ -13,7 +13,6 @@ use crate::tui::design::Designer;
 use crate::tui::home::Choice;
 use crate::tui::home::entries::{Page, Target, entries};
 use crate::tui::home::showcase::Showcase;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::oncall::saved_history;
 use crate::tui::screen_context::builtin_content::LessonStatus;
@@ -34,7 +33,7 @@ pub fn list(state: &mut State) {
 
     let practice = saved_practice(&state.options);
     let short_path = LessonStatus::of_short_path(&|name| state.options.saved(name));
-    let app = state.app_mut();
+    let app = &mut state.app;
     app.short_path = short_path;
     app.practice = practice;
     app.showcase.get_or_insert_with(Showcase::new);
@@ -68,7 +67,7 @@ fn selected_index(state: &State) -> usize {
 /// Lets the home screen's cluster run, if it is visible.
 pub(crate) fn play(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
     if state.shows_showcase()
-        && let Some(showcase) = &mut state.app_mut().showcase
+        && let Some(showcase) = &mut state.app.showcase
     {
         showcase.play(real_us, out_of_time);
     }
@@ -90,13 +89,13 @@ pub(crate) fn open_lab(state: &mut State) {
 /// Returns whether the home screen has dealt with the command.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     match command {
-        Command::OPEN => choose(state, selected_index(state)),
+        Command::Open => choose(state, selected_index(state)),
         Command::UP => move_selection(state, -1),
         Command::DOWN => move_selection(state, 1),
         Command::PAGE_UP => move_selection(state, -PAGE_ROWS),
         Command::PAGE_DOWN => move_selection(state, PAGE_ROWS),
-        Command::Action(Action::Beginning) => move_selection(state, isize::MIN),
-        Command::Action(Action::Frontier) => move_selection(state, isize::MAX),
+        Command::Beginning => move_selection(state, isize::MIN),
+        Command::Frontier => move_selection(state, isize::MAX),
         Command::LEFT => _ = back(state),
         Command::RIGHT => go_deeper(state),
         _ => return false,
@@ -119,7 +118,7 @@ pub(crate) fn choose(state: &mut State, index: usize) {
 
     match entry.target {
         Target::Page(Page::Files) if next_selection.is_none() => {
-            let share = state.keymap.key(Action::Share);
+            let share = state.keymap.key(Command::Share);
             state.show_toast(format!("You have no files yet. In the lab, {share} saves a run."));
         }
         Target::Page(_) if next_selection.is_none() => state.show_toast("This list is empty."),
@@ -130,7 +129,7 @@ pub(crate) fn choose(state: &mut State, index: usize) {
             let listed = listed.clone();
             open(state, &listed);
         }
-        Target::Action(action) => return app::update(state, action),
+        Target::Command(action) => return app::perform(state, action),
         Target::Incident(name) => state.open_or_report(builtin_content::open_incident(name)),
         Target::Talk(name) => state.open_or_report(builtin_content::open_talk(name)),
         Target::Moment(name) => state.open_or_report(builtin_content::named(name)),
@@ -155,7 +154,7 @@ fn open_protocol(state: &mut State, name: &str) {
 fn open_design(state: &mut State, brief_index: Option<usize>) {
     let brief = brief_index.map(|index| &design::all()[index]);
     // If the designer is open already, its unsaved designs are kept, so there is no need to ask.
-    let is_designer_open = state.lab.is_none() && state.app().top_as::<Designer>().is_some();
+    let is_designer_open = state.lab.is_none() && state.app.top_as::<Designer>().is_some();
     if is_designer_open {
         super::design::open(state, brief);
     } else {

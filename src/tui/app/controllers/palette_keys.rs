@@ -13,7 +13,7 @@ use crate::tui::home::places;
 use crate::tui::input::{Code, Key};
 use crate::tui::lab::setting_form::Entry;
 use crate::tui::overlays::palette;
-use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, PaletteRequest};
+use crate::tui::overlays::palette::{Choice, Item, NO_MATCH, Palette, PaletteRequest};
 
 /// Handles Enter or a click on the result at `index`: submits or completes a setting, carries out a
 /// sentence, opens a place, or performs a command.
@@ -34,13 +34,15 @@ pub(crate) fn choose(state: &mut State, index: usize) {
     }
 
     let Some(item) = item else { return state.show_toast(NO_MATCH) };
-    if let Some(place) = item.place(&state.context()) {
-        state.close_overlay();
-        open_full_screen_pages::leave(state);
-        return open_home_selection::choose(state, place.index);
-    }
-
-    let command = item.command();
+    let command = match item.choice {
+        Choice::Command(command) => command,
+        Choice::Setting => return complete(state, index),
+        Choice::Place(place) => {
+            state.close_overlay();
+            open_full_screen_pages::leave(state);
+            return open_home_selection::choose(state, place);
+        }
+    };
     state.close_overlay();
     // A full-screen page takes the command. A prompt is abandoned for it.
     if !matches!(state.overlay.as_ref(), Some(Overlay::Board(_))) {
@@ -60,8 +62,8 @@ fn submit_sentence(state: &mut State, text: &str) {
 
 /// Opens the search with some text in it.
 pub(crate) fn open(state: &mut State, text: &str) {
-    state.app_mut().settings = Some(what_if::setting_form(state));
-    state.app_mut().history.leave();
+    state.app.settings = Some(what_if::setting_form(state));
+    state.app.history.leave();
     list_places(state);
 
     let input = Input::from(text);
@@ -71,7 +73,7 @@ pub(crate) fn open(state: &mut State, text: &str) {
 
 /// Caches the home screen's entries for the open search.
 pub(super) fn list_places(state: &mut State) {
-    state.app_mut().places = Some(places::all(&state.context()));
+    state.app.places = Some(places::all(&state.context()));
 }
 
 /// Completes the name of the first setting from `index` on.
@@ -105,26 +107,10 @@ fn update_results(state: &mut State) {
 
 /// Gives the typed setting to the form, and returns the settings that match it.
 fn update_setting_form(state: &mut State, entry: &Entry<'_>) -> Vec<Item> {
-    // A user of the library may have opened the palette without `open`, which creates the form.
-    if state.app().settings.is_none() {
-        state.app_mut().settings = Some(what_if::setting_form(state));
-    }
-    match &mut state.app_mut().settings {
+    match &mut state.app.settings {
         Some(Ok(form)) => form.update(entry).into_iter().map(Item::of_setting).collect(),
         _ => Vec::new(),
     }
-}
-
-impl Palette {
-    /// Creates a palette that lists every item.
-    pub fn new(state: &State) -> Palette {
-        Palette::open(&state.context())
-    }
-}
-
-/// Returns every item that the palette offers.
-pub fn items(state: &State) -> Vec<Item> {
-    palette::all_items(&state.context())
 }
 
 /// Searches the palette for `query`. Results are ranked: an available action with exactly that
@@ -139,8 +125,8 @@ fn recall(state: &mut State, key: Key) -> bool {
     let text = palette.input.value().to_owned();
     let recalled = match key.code {
         // Further down, the key moves through the results.
-        Code::Up if palette.selected == 0 => state.app_mut().history.earlier(&text),
-        Code::Down => state.app_mut().history.later(),
+        Code::Up if palette.selected == 0 => state.app.history.earlier(&text),
+        Code::Down => state.app.history.later(),
         _ => None,
     };
     let Some(recalled) = recalled else { return false };
@@ -167,7 +153,7 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
             complete(state, index);
         }
         PaletteRequest::Search => {
-            state.app_mut().history.leave();
+            state.app.history.leave();
             update_results(state);
         }
     }

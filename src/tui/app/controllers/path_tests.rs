@@ -26,7 +26,7 @@ fn reopen(name: &str) -> State {
         },
         ..Options::default()
     };
-    State::new(Start::Lesson(name.into()), options).expect("the standard keys")
+    State::new(Start::Lesson(name.into()), options)
 }
 
 fn press(state: &mut State, keys: &str) {
@@ -48,7 +48,7 @@ fn screen(state: &mut State) -> String {
 }
 
 fn player(state: &State) -> &Player {
-    &state.app().top_as::<LessonScreen>().expect("a lesson is open").player
+    &state.app.top_as::<LessonScreen>().expect("a lesson is open").player
 }
 
 fn answer(state: &mut State, knows: bool) {
@@ -72,7 +72,7 @@ fn enter_and_the_right_faults_lead_through_every_task_to_the_exam() {
     let mut state = begin(LESSONS[0].0);
     for (((lesson, _), task), (before, last)) in LESSONS[..COURSE].iter().zip(TASKS).zip(SOLUTIONS)
     {
-        assert_eq!(state.app().top_as::<LessonScreen>().map(|it| &*it.name), Some(*lesson));
+        assert_eq!(state.app.top_as::<LessonScreen>().map(|it| &*it.name), Some(*lesson));
         finish(&mut state, true);
         press(&mut state, "\n");
         assert_eq!(guide(&state).name, task);
@@ -181,7 +181,7 @@ fn an_answer_to_a_removed_question_brings_the_notice() {
 fn a_users_own_key_for_a_fault_does_not_skip_the_task() {
     let keys = Some(("keys.ron".to_owned(), r#"{ "partition": ["n"] }"#.to_owned()));
     let options = Options { keys, ..Options::default() };
-    let mut state = State::new(Start::Lesson("old-value".into()), options).expect("valid keys");
+    let mut state = State::new(Start::Lesson("old-value".into()), options);
     press(&mut state, "nc");
     assert!(guide(&state).lets_time_run());
 }

@@ -14,9 +14,8 @@ use crate::lessons::Input;
 use crate::lessons::progress::REASON_CHARS_MAX;
 use crate::sim::{Instant, Span};
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
-use crate::tui::input::{Code, Key, action, type_into};
+use crate::tui::input::{Code, Key, fault_keys, type_into};
 use crate::tui::lab::Lab;
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::screen_context::startup_options::Start;
@@ -32,33 +31,33 @@ fn handle_list_command(state: &mut State, command: Command) {
     let Some(Overlay::Prompt(prompt)) = state.overlay.as_mut() else { return };
     let (count, selected) = match prompt {
         Prompt::Branch { items, selected } => (items.len(), selected),
-        Prompt::Other { items, selected } => (items.len(), selected),
+        Prompt::Comparison { items, selected } => (items.len(), selected),
         _ => return,
     };
     let last = count.saturating_sub(1);
 
     match command {
-        Command::BACK | Command::StepBack => state.overlay = None,
+        Command::Back | Command::StepBack => state.overlay = None,
         Command::UP => *selected = selected.saturating_sub(1),
         Command::DOWN => *selected = (*selected + 1).min(last),
         Command::PAGE_UP => *selected = scroll::by(*selected, -PAGE_ROWS, last),
         Command::PAGE_DOWN => *selected = scroll::by(*selected, PAGE_ROWS, last),
-        Command::Action(Action::Beginning) => *selected = 0,
-        Command::Action(Action::Frontier) => *selected = last,
-        Command::OPEN => {
+        Command::Beginning => *selected = 0,
+        Command::Frontier => *selected = last,
+        Command::Open => {
             let index = *selected;
             choose(state, index);
         }
         Command::Smaller => nudge_selected_row(state, Direction::Smaller),
         Command::Larger => nudge_selected_row(state, Direction::Larger),
-        Command::QUIT | Command::HELP | Command::PALETTE => app::perform(state, command),
+        Command::Quit | Command::Help | Command::Palette => app::perform(state, command),
         _ => {}
     }
 }
 
 /// Changes the number in the selected row, if the open prompt is the menu of comparisons.
 fn nudge_selected_row(state: &mut State, direction: Direction) {
-    if let Some(Overlay::Prompt(Prompt::Other { items, selected })) = state.overlay.as_ref()
+    if let Some(Overlay::Prompt(Prompt::Comparison { items, selected })) = state.overlay.as_ref()
         && let Some(row) = items.get(*selected).cloned()
     {
         what_if::nudge_row(state, &row, direction);
@@ -69,10 +68,14 @@ fn nudge_selected_row(state: &mut State, direction: Direction) {
 pub(crate) fn choose(state: &mut State, index: usize) {
     match state.overlay.take() {
         Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, index),
-        Some(Overlay::Prompt(Prompt::Other { items, .. })) => what_if::choose(state, items, index),
+        Some(Overlay::Prompt(Prompt::Comparison { items, .. })) => {
+            what_if::choose(state, items, index)
+        }
         Some(Overlay::Prompt(Prompt::Variant(digit))) => {
-            if let Some((_, variant)) = action::menu_variants(digit, state.scenario()).nth(index) {
-                app::update(state, Action::Inject(digit, variant.letter));
+            if let Some((_, variant)) =
+                fault_keys::menu_variants(digit, state.scenario()).nth(index)
+            {
+                app::perform(state, Command::Inject(digit, variant.letter));
             }
         }
         other_overlay => state.overlay = other_overlay,
@@ -86,13 +89,13 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
     match *prompt {
         Prompt::Variant(digit) => handle_variant_key(state, digit, key.code, command),
         Prompt::Text { .. } => handle_text_key(state, key),
-        Prompt::Branch { .. } | Prompt::Other { .. } => {
+        Prompt::Branch { .. } | Prompt::Comparison { .. } => {
             if let Some(command) = command {
                 handle_list_command(state, command);
             }
         }
         Prompt::Leave(action) => match command {
-            Some(command @ (Command::HELP | Command::PALETTE)) => app::perform(state, command),
+            Some(command @ (Command::Help | Command::Palette)) => app::perform(state, command),
             _ => app::unsaved::answer(state, action, key),
         },
     }
@@ -127,30 +130,30 @@ fn handle_text_key(state: &mut State, key: Key) {
 /// commands, because the menu shows them.
 fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Option<Command>) {
     let mut variant = match code {
-        Code::Char(letter) => action::offered_variant(digit, letter, state.scenario()),
+        Code::Char(letter) => fault_keys::offered_variant(digit, letter, state.scenario()),
         _ => None,
     };
     // Pressing the key of the class again chooses its first variant.
-    let is_class_key = code == Code::Char(digit) || command == Some(Action::Class(digit).into());
+    let is_class_key = code == Code::Char(digit) || command == Some(Command::Class(digit));
     if variant.is_none() && is_class_key {
-        variant = action::menu_variants(digit, state.scenario()).next().map(|(_, first)| first);
+        variant = fault_keys::menu_variants(digit, state.scenario()).next().map(|(_, first)| first);
     }
     if let Some(variant) = variant {
         state.overlay = None;
-        return app::update(state, Action::Inject(digit, variant.letter));
+        return app::perform(state, Command::Inject(digit, variant.letter));
     }
 
-    let count = action::menu_variants(digit, state.scenario()).count();
-    let selected = &mut state.app_mut().variant_index;
+    let count = fault_keys::menu_variants(digit, state.scenario()).count();
+    let selected = &mut state.app.variant_index;
     match command {
         Some(Command::UP | Command::LEFT) => *selected = (*selected + count - 1) % count,
         Some(Command::DOWN | Command::RIGHT) => *selected = (*selected + 1) % count,
-        Some(Command::OPEN) => {
+        Some(Command::Open) => {
             let index = *selected;
             choose(state, index);
         }
-        Some(Command::BACK | Command::StepBack) => state.overlay = None,
-        Some(command @ (Command::HELP | Command::PALETTE)) => app::perform(state, command),
+        Some(Command::Back | Command::StepBack) => state.overlay = None,
+        Some(command @ (Command::Help | Command::Palette)) => app::perform(state, command),
         _ => state.show_toast("No variant has that letter. Esc cancels."),
     }
 }

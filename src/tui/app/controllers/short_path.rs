@@ -39,7 +39,7 @@ pub(in crate::tui::app) fn open(state: &mut State, stop: Stop) {
 fn open_lesson(state: &mut State, name: &str, next: Stop) {
     drive_lesson::open(state, name);
     // The learner may have stopped waiting for the lesson to open.
-    if let Some(screen) = state.app_mut().top_as_mut::<LessonScreen>()
+    if let Some(screen) = state.app.top_as_mut::<LessonScreen>()
         && screen.name == name
     {
         screen.next_stop = Some(next);

@@ -14,7 +14,7 @@ use crate::tui::oncall::OnCall;
 use crate::tui::{Start, State, app};
 
 fn lesson(state: &State) -> &LessonScreen {
-    state.app().top_as().expect("a lesson is open")
+    state.app.top_as().expect("a lesson is open")
 }
 
 /// Plays a lesson to its last page, with right answers or with none.
@@ -155,7 +155,7 @@ fn the_guided_case_of_practice_leads_to_a_case_and_not_to_the_exam() {
     press(&mut state, "n⏎↓pe8⏎⏎⏎");
     assert_shows(&mut state, "An on-call case without the guide");
     press(&mut state, "⏎");
-    let case = state.app().top_as::<OnCall>().expect("a case is open");
+    let case = state.app.top_as::<OnCall>().expect("a case is open");
     assert_eq!(case.number.class(), Class::CrashStop);
 }
 

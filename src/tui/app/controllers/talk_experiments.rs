@@ -3,8 +3,8 @@
 
 use super::navigate_talk::{is_uncovered, perform};
 use crate::tui::app::state::State;
-use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
+use crate::tui::input::command::TalkAction;
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::front::Front;
 use crate::tui::talk::presenter::{Presenter, TalkMode};
@@ -96,7 +96,7 @@ pub(crate) fn offer_of_next_run(state: &State) -> Option<String> {
 fn say_how_to_start_clock(state: &mut State) {
     let command = match state.front() {
         Front::Manual(_) => Command::Manual,
-        Front::Lab(lab) | Front::Incident(lab) if !lab.running => Action::Run.into(),
+        Front::Lab(lab) | Front::Incident(lab) if !lab.running => Command::Run,
         _ => return,
     };
     let key = state.context().hints().name(command);
@@ -108,16 +108,13 @@ fn say_how_to_start_clock(state: &mut State) {
 /// Leaves a slide for its run if the speaker uses a command of the lab.
 pub(crate) fn take_over_run(state: &mut State, command: Command) {
     let is_for_slide = command.is_global()
-        || matches!(
-            command,
-            Command::BACK | Command::OPEN | Command::Action(Action::Talk(_) | Action::Page(_))
-        );
+        || matches!(command, Command::Back | Command::Open | Command::Talk(_) | Command::Page(_));
     let has_slides = state.presenter.as_deref().is_some_and(Presenter::has_slides);
     if is_for_slide || !has_slides || !is_uncovered(state) {
         return;
     }
 
-    if matches!(command, Command::Action(Action::Class(_) | Action::Inject(..))) {
+    if matches!(command, Command::Class(_) | Command::Inject(..)) {
         open_cluster(state);
     } else {
         open_lab(state);

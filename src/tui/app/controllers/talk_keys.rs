@@ -10,7 +10,8 @@ use super::{navigate_talk, prompt_keys};
 use crate::talks::Votes;
 use crate::talks::audience_votes::answer_letter;
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::input::action::{Action, TalkAction};
+use crate::tui::input::command::Command;
+use crate::tui::input::command::TalkAction;
 use crate::tui::input::{Code, Key, Modifiers};
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::talk::presenter::Presenter;
@@ -51,7 +52,8 @@ fn handle_key_during_question(state: &mut State, key: Key) -> bool {
         return true;
     }
 
-    let is_fault_key = matches!(state.keymap.action(key), Some(Action::Class(_) | Action::Heal));
+    let is_fault_key =
+        matches!(state.keymap.lab_command(key), Some(Command::Class(_) | Command::Heal));
     let looks_like_answer = is_fault_key || is_answer_letter(state, key);
     if looks_like_answer && is_at_question(state) {
         let vote = state.keymap.talk_key(TalkAction::Vote);
@@ -73,7 +75,7 @@ fn starts_vote_count(state: &State, key: Key) -> bool {
 /// text is a valid set of counts, opens that prompt first. Returns whether the text was consumed.
 pub(crate) fn paste(state: &mut State, text: &str) -> bool {
     let answer_count = state.presenter.as_deref().map_or(0, Presenter::answer_count);
-    if !state.overlay.is_some()
+    if state.overlay.is_none()
         && is_at_question(state)
         && Votes::default().count(text, answer_count).is_ok()
     {
@@ -112,9 +114,11 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
     }
 
     // A key's binding outside talks must keep working while the speaker experiments with the run.
-    // The paging and restart keys are exempt: they always control the talk.
-    let has_other_use =
-        !matches!(state.keymap.action(key), None | Some(Action::Page(_) | Action::Again));
+    // The keys for paging, restarting and blanking are exempt: they always control the talk.
+    let has_other_use = !matches!(
+        state.keymap.lab_command(key),
+        None | Some(Command::Page(_) | Command::Again | Command::Moment)
+    );
     let has_votes = state.presenter.as_deref().is_some_and(|presenter| presenter.votes().is_some());
     match action {
         TalkAction::Vote => is_uncovered(state) && is_at_question(state),

@@ -5,7 +5,6 @@
 
 use super::{open_explanation, talk_experiments, what_if};
 use crate::tui::app::state::State;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::remedy_search::NO_FIX;
 
@@ -39,7 +38,7 @@ pub(crate) fn rerun_with_fix(state: &mut State) {
 
 /// Shows the defence against the fault's class, for when no change prevents the failure.
 fn show_defence(state: &mut State) {
-    let reason = Command::from(Action::Remedy).unavailable_reason(&state.context());
+    let reason = Command::Remedy.unavailable_reason(&state.context());
     if open_explanation::is_open(state) {
         open_explanation::close(state);
     }

@@ -13,10 +13,9 @@ use crate::incidents::Obstacle;
 use crate::lab::what_if::dial::{Dial, Direction};
 use crate::lab::what_if::settings::Settings;
 use crate::tui::app::state::State;
-use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
-use crate::tui::lab::comparison_menu::unfinished_setting;
+use crate::tui::lab::comparison_menu::{Choice, MenuRow};
 use crate::tui::lab::incident_player::Page;
 use crate::tui::lab::setting_form::{Entry, SettingForm};
 use crate::tui::overlays::modal_prompts::Prompt;
@@ -26,7 +25,7 @@ const GONE: &str = "That comparison is no longer available.";
 
 pub(crate) fn open_menu(state: &mut State) {
     let Some(lab) = &state.lab else { return };
-    let (groups, items): (Vec<_>, Vec<_>) = lab.comparisons().into_iter().unzip();
+    let items = lab.comparisons();
 
     // Preselect the first row if it is a suggested comparison. Otherwise preselect the first row
     // that removes a fault, so that Enter shows what that fault has done.
@@ -36,13 +35,12 @@ pub(crate) fn open_menu(state: &mut State) {
         _ => 0,
     };
 
-    state.app_mut().comparison_groups = groups;
-    state.ask(Prompt::Other { items, selected });
+    state.ask(Prompt::Comparison { items, selected });
 }
 
 /// Returns whether a row of the menu leaves out something that the user regards as a fault.
-fn removes_fault(lab: &Lab, row: &RunVariant, is_presenting: bool) -> bool {
-    let RunVariant::Without(id, _) = row else { return false };
+fn removes_fault(lab: &Lab, row: &MenuRow, is_presenting: bool) -> bool {
+    let Choice::Run(RunVariant::Without(id, _)) = &row.choice else { return false };
     if !is_presenting {
         return true;
     }
@@ -54,17 +52,20 @@ fn removes_fault(lab: &Lab, row: &RunVariant, is_presenting: bool) -> bool {
 }
 
 /// Opens the comparison in a row of the menu, or asks for the value of its number.
-pub(super) fn choose(state: &mut State, items: Vec<RunVariant>, index: usize) {
-    if let Some(setting) = items.get(index).and_then(unfinished_setting).map(str::to_owned) {
-        // The menu returns if the user gives no value.
-        state.ask(Prompt::Other { items, selected: index });
-        return palette_keys::open(state, &setting);
-    }
+pub(super) fn choose(state: &mut State, items: Vec<MenuRow>, index: usize) {
+    let variant = match items.get(index).map(|row| row.choice.clone()) {
+        Some(Choice::Run(variant)) => variant,
+        Some(Choice::Number { path, .. }) => {
+            // The menu returns if the user gives no value.
+            state.ask(Prompt::Comparison { items, selected: index });
+            return palette_keys::open(state, &format!("{path}="));
+        }
+        None => return state.show_toast(GONE),
+    };
 
     let is_presenting = state.is_presenting();
     let Some(lab) = &mut state.lab else { return };
-    let Some(variant) = items.get(index) else { return state.show_toast(GONE) };
-    match lab.open_comparison(variant) {
+    match lab.open_comparison(&variant) {
         // In a talk, play a run whose clock is stopped. Nothing is lost, since the slide can be
         // restored.
         Some(()) => lab.running |= is_presenting && lab.is_in_manual_mode(),
@@ -80,7 +81,7 @@ pub(crate) fn nudge(state: &mut State, direction: Direction) {
 }
 
 /// Compares the run with the next value of the number in a row of the menu.
-pub(super) fn nudge_row(state: &mut State, row: &RunVariant, direction: Direction) {
+pub(super) fn nudge_row(state: &mut State, row: &MenuRow, direction: Direction) {
     let Some(lab) = state.lab.as_deref() else { return };
     match dial_of_row(lab, row) {
         Some(dial) => turn_dial(state, &dial, direction),
@@ -89,8 +90,8 @@ pub(super) fn nudge_row(state: &mut State, row: &RunVariant, direction: Directio
 }
 
 /// Returns a dial at the run's present value of the row's number, if the row has one.
-fn dial_of_row(lab: &Lab, row: &RunVariant) -> Option<Dial> {
-    let name = unfinished_setting(row)?.trim_end_matches('=');
+fn dial_of_row(lab: &Lab, row: &MenuRow) -> Option<Dial> {
+    let name = row.number()?;
     let settings = Settings::of(lab.session());
     let setting = settings.named(name)?;
     Dial::of(&format!("{} = {}", setting.name, settings.number(setting)))
@@ -176,7 +177,7 @@ pub(super) fn setting_form(state: &State) -> Result<SettingForm, &'static str> {
         | Front::Manual(lab)
         | Front::Slide(lab, _) => lab,
     };
-    if let Some(reason) = Command::from(Action::Compare).unavailable_reason(&state.context()) {
+    if let Some(reason) = Command::Compare.unavailable_reason(&state.context()) {
         return Err(reason);
     }
 
@@ -186,15 +187,15 @@ pub(super) fn setting_form(state: &State) -> Result<SettingForm, &'static str> {
 
 /// Compares the run with the typed settings. Wrong ones stay in the search, above their reason.
 pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
-    let is_valid = matches!(&state.app().settings, Some(Ok(form)) if form.is_valid());
+    let is_valid = matches!(&state.app.settings, Some(Ok(form)) if form.is_valid());
     if !is_valid {
         return;
     }
-    let Some(Ok(form)) = state.app_mut().settings.take() else { return };
-    state.app_mut().history.add(entry.all);
+    let Some(Ok(form)) = state.app.settings.take() else { return };
+    state.app.history.add(entry.all);
 
     close_search_and_overlay_beneath(state);
-    talk_experiments::take_over_run(state, Action::Compare.into());
+    talk_experiments::take_over_run(state, Command::Compare);
 
     let is_presenting = state.is_presenting();
     let Some(lab) = &mut state.lab else { return };
@@ -267,7 +268,7 @@ pub(super) fn open_changed_run(state: &mut State, changed: Lab, message: &str) {
     if !keeps_earlier_run {
         return state.show_toast(message);
     }
-    let back = state.keymap.key(Action::Back);
+    let back = state.keymap.key(Command::Back);
     state.show_toast(format!("{message} {back} returns to the earlier one."));
 }
 

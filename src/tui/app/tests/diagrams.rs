@@ -8,7 +8,7 @@ use super::{Run, SCENARIOS, Tally};
 use crate::sim::{Address, Instant, ProcessState};
 use crate::tui::app::draw::draw;
 use crate::tui::app::input;
-use crate::tui::input::{Code, action};
+use crate::tui::input::{Code, fault_keys};
 use crate::tui::views::view_inputs::Selection;
 
 impl Run<'_> {
@@ -28,7 +28,8 @@ fn every_diagram_is_shown_whole_at_every_size() {
     for (name, digit) in SCENARIOS.iter().flat_map(|name| ['0', '1', '6', '8'].map(|it| (name, it)))
     {
         let mut run = Run::open(name, 1, &mut tally);
-        let is_hit = action::variants(digit).next().is_some_and(|variant| run.inject(variant, 0));
+        let is_hit =
+            fault_keys::variants(digit).next().is_some_and(|variant| run.inject(variant, 0));
         run.advance(if name.starts_with(['p', 's']) && !name.starts_with("pb") {
             2_013
         } else {
@@ -122,7 +123,7 @@ fn the_first_minute_has_no_traps() {
     let (fault, _) = run.lab().faults.last().expect("a fault");
     assert_eq!(
         crate::faults::variant(&fault.spec).name,
-        action::variants('6').nth(1).expect("it exists").name
+        fault_keys::variants('6').nth(1).expect("it exists").name
     );
 }
 

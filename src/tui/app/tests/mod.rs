@@ -36,7 +36,8 @@ use crate::lab::{Seek, Session, read_scenario};
 use crate::share::share;
 use crate::sim::rng::mix;
 use crate::sim::{Address, Span};
-use crate::tui::input::action::{self, Action};
+use crate::tui::input::command::Command;
+use crate::tui::input::fault_keys;
 use crate::tui::lab::Lab;
 use crate::tui::overview::focus::Progress;
 use crate::tui::screen_context::startup_options::{Options, Start};
@@ -113,7 +114,7 @@ impl<'a> Run<'a> {
 
     fn of_text(name: &str, text: &str, seed: u64, tally: &'a mut Tally) -> Run<'a> {
         let scenario = read_scenario(name, text).expect("a valid scenario");
-        let state = State::new(Start::lab(scenario, seed, name), Options::default()).expect("keys");
+        let state = State::new(Start::lab(scenario, seed, name), Options::default());
         let witness = Witness::new(state.lab.as_ref().expect("an open run").session());
         let mut run = Run { name: format!("{name} seed {seed}"), state, witness, tally };
         run.tally.runs += 1;
@@ -175,10 +176,10 @@ impl<'a> Run<'a> {
     fn check(&mut self) {
         let size = [(80, 24), (120, 36)][self.tally.moments % 2];
         let overview = Frame::of(&self.state, size);
-        super::update(&mut self.state, Action::Details);
+        super::perform(&mut self.state, Command::Details);
         let details =
             Frame::of(&self.state, [(160, 48), (120, 36), (80, 30)][self.tally.moments % 3]);
-        super::update(&mut self.state, Action::Details);
+        super::perform(&mut self.state, Command::Details);
         let stage = self.summary(|summary| summary.narration.map(|told| told.progress));
         let run = Assessment::of(self.state.lab.as_ref().expect("an open run").session());
         let [mut on_overview, mut on_details] = [(); 2].map(|()| Contradictions::default());
@@ -196,12 +197,12 @@ impl<'a> Run<'a> {
     }
 
     fn check_why(&mut self) {
-        super::update(&mut self.state, Action::Why);
+        super::perform(&mut self.state, Command::Why);
         while self.lab().why.is_waiting || self.lab().analysis.is_some() {
             super::tick(&mut self.state, 0, &mut || true);
         }
         if self.lab().selected_sentence().is_some() {
-            super::update(&mut self.state, Action::Details);
+            super::perform(&mut self.state, Command::Details);
         }
         let (frame, mut found) = (Frame::of(&self.state, (120, 36)), Contradictions::default());
         // No check replaces reading them. Run the test with `--nocapture` to do so.
@@ -282,7 +283,7 @@ fn sweep(runs: impl Iterator<Item = (&'static str, &'static Variant)>, other: u1
 }
 
 fn default_variants() -> Vec<&'static Variant> {
-    ('1'..='9').filter_map(|digit| action::variants(digit).next()).collect()
+    ('1'..='9').filter_map(|digit| fault_keys::variants(digit).next()).collect()
 }
 
 pub(crate) fn all_variants() -> Vec<&'static Variant> {
@@ -318,7 +319,7 @@ fn explanations_of_default_keys_agree_with_the_assessment() {
 fn repeated_work_is_explained_as_an_error_without_a_failure() {
     let mut tally = Tally::default();
     let mut run = Run::open("quorum-store-steady", 1, &mut tally);
-    assert!(run.inject(action::variants('3').next().expect("an omission"), 0));
+    assert!(run.inject(fault_keys::variants('3').next().expect("an omission"), 0));
     run.watch(WAITS[0]);
     let page = run.ask_why();
     assert!(page.contains("has happened twice") && !page.contains("masked"), "{page}");

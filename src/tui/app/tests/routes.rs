@@ -14,7 +14,7 @@ use crate::sim::rng::mix;
 use crate::sim::{Address, Instant};
 use crate::tui::app::{self, state::State};
 use crate::tui::input::Code;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::lab::explained::Explained;
 use crate::tui::overview::lane_chart::rows;
 use crate::tui::overview::summary::RunSummary;
@@ -35,21 +35,21 @@ impl Run<'_> {
         self.settle();
     }
 
-    fn act(&mut self, action: Action) {
-        app::update(&mut self.state, action);
+    fn act(&mut self, action: Command) {
+        app::perform(&mut self.state, action);
         self.settle();
     }
 
     /// Looks around without changing the run, and returns to the time `millis`.
     fn stray(&mut self, millis: u64, draw: u64) {
         self.go_to(millis - 100 - draw % 900);
-        self.act(Action::Why);
+        self.act(Command::Why);
         self.state.overlay = None;
-        self.act(Action::Details);
+        self.act(Command::Details);
         self.go_to(millis + draw % 3 * 700);
-        self.act(Action::Why);
+        self.act(Command::Why);
         self.state.overlay = None;
-        self.act(Action::Details);
+        self.act(Command::Details);
         self.go_to(millis);
     }
 
@@ -77,7 +77,7 @@ impl Run<'_> {
     /// Returns the lanes with their marks, the causes, the first page, and its counts and times.
     fn shown(&mut self) -> [String; 4] {
         let lanes = lanes(&self.state);
-        self.act(Action::Why);
+        self.act(Command::Why);
         self.check_against_lanes();
         let brief = self.lab().explanation().map(|it| {
             format!("{}\n{:#?}\n{}", it.brief.question, it.brief.lines, it.brief.confirmation)
@@ -85,7 +85,7 @@ impl Run<'_> {
         let sentences = self.lab().sentences();
         let page = sentences.iter().map(|sentence| sentence.text).collect::<Vec<_>>().join("\n");
         if !page.is_empty() {
-            self.act(Action::Details);
+            self.act(Command::Details);
         }
         let counts = self.state.overlay.is_some().then(|| Frame::of(&self.state, (120, 60)).text());
         [lanes, brief.unwrap_or_default(), page, counts.unwrap_or_default()]
@@ -188,7 +188,7 @@ fn leaving_an_explanation_resumes_only_a_run_that_was_playing() {
     run.inject(default_variants()[0], 0);
     for was_playing in [true, false] {
         run.lab().running = was_playing;
-        app::update(&mut run.state, Action::Why);
+        app::perform(&mut run.state, Command::Why);
         assert!(!run.lab().running && run.state.overlay.is_some());
         app::input(&mut run.state, Code::Esc);
         assert!(run.state.overlay.is_none());

@@ -13,8 +13,8 @@ use crate::tui::screen_context::builtin_content;
 use crate::tui::{Options, Start, State, app};
 
 fn open(start: Start, options: Options) -> (State, Meter) {
-    let mut state = State::new(Start::Home, options).expect("the standard keys");
-    let meter = state.app_mut().meter.get_or_insert_default().clone();
+    let mut state = State::new(Start::Home, options);
+    let meter = state.app.meter.get_or_insert_default().clone();
     state.open(start);
     (state, meter)
 }
@@ -50,7 +50,7 @@ fn a_stopped_key_changes_neither_a_lesson_nor_its_progress() {
     let (mut undisturbed, _) =
         open(start(), Options { reduced_motion: true, ..Options::default() });
     let mut stops = 0;
-    while stopped.app().top_as::<LessonScreen>().is_some_and(|lesson| !lesson.player.is_over) {
+    while stopped.app.top_as::<LessonScreen>().is_some_and(|lesson| !lesson.player.is_over) {
         for key in [Code::Char('2'), Code::Char('x'), Code::Enter] {
             let before = screen(&mut stopped);
             let saves = SAVES.load(Ordering::Relaxed);
@@ -125,10 +125,10 @@ fn the_help_follows_a_run_that_changes_behind_it() {
     for _ in 0..60 {
         app::tick(&mut state, 500_000, &mut || false);
         let kept = screen(&mut state);
-        let layout = state.app_mut().help.take();
+        let layout = state.app.help.take();
         assert!(layout.is_some());
         assert_eq!(kept, screen(&mut state));
-        state.app_mut().help = layout;
+        state.app.help = layout;
     }
     assert_ne!(screen(&mut state), first);
 }

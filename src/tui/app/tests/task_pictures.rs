@@ -34,7 +34,7 @@ const CASES: [(&str, &str, usize); 5] = [
 
 fn begin(task: &str, keys: &str, size: (u16, u16)) -> State {
     let start = Start::Lesson(task.to_owned());
-    let mut state = State::new(start, Options::default()).expect("the standard keys");
+    let mut state = State::new(start, Options::default());
     state.size = size;
     for key in keys.chars() {
         app::input(&mut state, if key == '→' { Code::Right } else { Code::Char(key) });

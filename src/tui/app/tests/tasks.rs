@@ -11,7 +11,7 @@ use crate::lessons::{self, Input, LessonProgress, TASKS, Tutor};
 use crate::oracles::{Severity, Signal};
 use crate::share::share;
 use crate::sim::{ClientReport, EventKind, Op};
-use crate::tui::input::{Code, action};
+use crate::tui::input::{Code, fault_keys};
 use crate::tui::lab::Lab;
 use crate::tui::lab::attempt::Phase;
 use crate::tui::lab::lesson_controller::LessonController;
@@ -57,7 +57,7 @@ struct Learner(State);
 impl Learner {
     fn at(task: &str, size: (u16, u16)) -> Learner {
         let start = Start::Lesson(task.to_owned());
-        let mut state = State::new(start, Options::default()).expect("the standard keys");
+        let mut state = State::new(start, Options::default());
         state.size = size;
         Learner(state)
     }
@@ -179,7 +179,7 @@ fn any_fault_that_reaches_the_goal_counts_and_any_other_is_answered_in_ten_secon
     let mut cases = Vec::new();
     for (task, _) in all_tasks().skip(2) {
         for digit in Learner::at(task, SIZES[0]).lesson().offered_classes() {
-            let variants: Vec<_> = action::variants(digit).collect();
+            let variants: Vec<_> = fault_keys::variants(digit).collect();
             let variant = variants[cases.len() % variants.len()];
             cases.push((task, digit, (variants.len() > 1).then_some(variant.letter)));
         }

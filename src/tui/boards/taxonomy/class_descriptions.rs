@@ -5,7 +5,7 @@
 use crate::faults::Class;
 use crate::lessons::glossary;
 use crate::lessons::glossary::Term;
-use crate::tui::input::action;
+use crate::tui::input::fault_keys;
 
 /// How many failure classes are drawn as nested boxes, each class including the next (Byzantine
 /// down to crash-stop). They are the first entries of `DESCRIPTIONS`.
@@ -35,7 +35,7 @@ impl ClassDescription {
     /// Returns the fault catalogue's entry for this failure class: the first entry with the same
     /// digit key.
     pub(super) fn class(&self) -> &'static Class {
-        action::classes(self.digit).next().expect("each of the nine digits has a class")
+        fault_keys::classes(self.digit).next().expect("each of the nine digits has a class")
     }
 
     pub(super) fn term(&self) -> &'static Term {

@@ -21,14 +21,14 @@ use crate::experiments::tolerance;
 use crate::experiments::tolerance::{Cell, Strength};
 use crate::faults::describe;
 use crate::lab::Origin;
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::Arrow;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::screen::Offer;
 
 /// The command that moves the focus between the classes and the table.
-const SWITCH_FOCUS: Command = Command::Action(Action::NextPane);
+const SWITCH_FOCUS: Command = Command::NextPane;
 
 /// The protocols listed first in the table of protocols and failure classes: one from each protocol
 /// family.
@@ -139,10 +139,10 @@ impl Taxonomy {
     pub(super) fn handle(&mut self, command: Command) -> Option<BoardRequest> {
         let description = self.description();
         match command {
-            Command::Action(Action::Class(digit)) => {
+            Command::Class(digit) => {
                 self.selected = class_index(digit).unwrap_or(0);
             }
-            SWITCH_FOCUS | Command::BACK if self.table_has_focus() => self.focus_classes(),
+            SWITCH_FOCUS | Command::Back if self.table_has_focus() => self.focus_classes(),
             SWITCH_FOCUS => self.focus_table(),
             Command::ClassLesson => {
                 let lesson = builtin_content::open_example(&description.term().see);

@@ -10,7 +10,7 @@ use super::{Taxonomy, class_index};
 use crate::lessons::course::player::StepCount;
 use crate::lessons::short_path::{PROGRESS_NAME, Stop};
 use crate::tui::boards::BoardRequest;
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::command::Arrow;
 use crate::tui::input::command::{CLASSES, Command, Scope};
 use crate::tui::page;
 use crate::tui::screen_context::Context;
@@ -23,7 +23,7 @@ use crate::tui::widgets::paragraphs::split_top;
 const TITLE: &str = "The nine failure classes";
 /// The digits of the nested classes from the inside out, and then those of the others.
 const ORDER: [char; 9] = ['1', '2', '3', '4', '6', '5', '7', '8', '9'];
-const INJECT: Command = Command::Action(Action::Run);
+const INJECT: Command = Command::Run;
 /// Maximum height of the classes and the panel. More rows would leave the panel half empty.
 const ROWS_MAX: u16 = 27;
 
@@ -88,12 +88,12 @@ impl Screen for ClassTour {
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         match command {
-            Command::OPEN => return Some(self.advance(context)),
+            Command::Open => return Some(self.advance(context)),
             Command::Glossary => return Some(vec![Request::Glossary(self.glossary_text())]),
-            Command::BACK => return Some(vec![Request::Close]),
+            Command::Back => return Some(vec![Request::Close]),
             INJECT | Command::OpenLab => {
                 let back =
-                    format!("{} returns to the classes.", context.hints().name(Command::BACK));
+                    format!("{} returns to the classes.", context.hints().name(Command::Back));
                 return Some(vec![
                     Request::Inject(self.taxonomy.description().digit),
                     Request::Notify(back),
@@ -105,7 +105,7 @@ impl Screen for ClassTour {
             Command::StepBack => *self = ClassTour::at(self.position() - 1),
             Command::UP => self.taxonomy.move_selection(Arrow::Up),
             Command::DOWN => self.taxonomy.move_selection(Arrow::Down),
-            Command::Action(Action::Class(_)) | Command::ClassLesson | Command::OpenIncident => {
+            Command::Class(_) | Command::ClassLesson | Command::OpenIncident => {
                 return self.delegate(command);
             }
             _ => return None,
@@ -164,13 +164,13 @@ impl Commands for ClassTour {
         let next = if self.is_at_last() { "next: Facebook 2021" } else { "next class" };
         let inject_help = "Injects this class into a live cluster. Esc returns.";
         let mut offers = vec![
-            Offer::new(&[Command::OPEN], next, "Goes on along the 30-minute path."),
+            Offer::new(&[Command::Open], next, "Goes on along the 30-minute path."),
             Offer::new(&[INJECT], "inject", inject_help),
             Offer::new(&CLASSES, "choose", "Shows that class."),
             Offer::of(Command::ClassLesson, "lesson"),
             Offer::new(&[Command::OpenLab], "lab", inject_help),
             Offer::new(&[Command::StepBack], "back", "Goes back one class."),
-            Offer::new(&[Command::BACK], "leave", "Leaves the path. Your place is saved."),
+            Offer::new(&[Command::Back], "leave", "Leaves the path. Your place is saved."),
         ];
         if self.taxonomy.description().incident.is_some() {
             offers.push(Offer::of(Command::OpenIncident, "outage"));

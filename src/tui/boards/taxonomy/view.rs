@@ -32,8 +32,8 @@ use crate::lessons::glossary::See;
 use crate::tui::boards;
 use crate::tui::boards::scrolling_table::Grid;
 use crate::tui::boards::tolerance_cells;
-use crate::tui::input::action;
 use crate::tui::input::command::Command;
+use crate::tui::input::fault_keys;
 use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::put;
@@ -110,14 +110,14 @@ impl Taxonomy {
             let gap = u16::from(lower.height > TABLE_MIN);
             let (_, table) = split_top(lower, gap);
             self.draw_table(theme, table, buf);
-            self.draw_classes_and_panel(context, Command::OPEN, upper, buf, drawn);
+            self.draw_classes_and_panel(context, Command::Open, upper, buf, drawn);
         } else if self.table_has_focus() {
             // The table and the classes do not both fit, so show the one that has the focus.
             let (table, panel) = split_top(body, (body.height * 3 / 5).min(TABLE_MAX));
             self.draw_table(theme, table, buf);
-            self.draw_panel(context, Command::OPEN, panel, buf);
+            self.draw_panel(context, Command::Open, panel, buf);
         } else {
-            self.draw_classes_and_panel(context, Command::OPEN, body, buf, drawn);
+            self.draw_classes_and_panel(context, Command::Open, body, buf, drawn);
         }
     }
 
@@ -396,7 +396,7 @@ fn variant_list<'a>(
     description: &ClassDescription,
     width: u16,
 ) -> Prose<'a> {
-    let class_key = context.keymap.key(action::Action::Class(description.digit));
+    let class_key = context.keymap.key(Command::Class(description.digit));
     let variants = description.class().variants;
     let labels: Vec<String> = variants
         .iter()
@@ -416,7 +416,7 @@ fn variant_list<'a>(
         );
     }
     // Further classes of the fault catalogue can share this digit key. Mention each of them.
-    for other in action::classes(description.digit).skip(1) {
+    for other in fault_keys::classes(description.digit).skip(1) {
         let note = format!("The menu of {class_key} also offers {} faults.", other.title());
         list.add_paragraph(VARIANTS_RANK, StyleRole::Muted, &note);
     }

@@ -11,29 +11,36 @@
 use super::key_names::display_name;
 use super::parse_file::{BindingOverride, File};
 use super::{Binding, DEFAULTS, Keymap, KeysError};
-use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 
-/// Actions whose default keys were added after the first release.
-const LATER_DEFAULTS: [Action; 11] = [
-    Action::ServiceLevels,
-    Action::Details,
-    Action::Follow,
-    Action::Again,
-    Action::Home,
-    Action::Remedy,
-    Action::Compare,
-    Action::Observe,
-    Action::Picture,
-    Action::Remedies,
-    Action::Taxonomy,
+/// The lab's commands whose default keys a stored keymap may have given to something else.
+const LATER_DEFAULTS: [Command; 20] = [
+    Command::LabExperiment,
+    Command::Smaller,
+    Command::Larger,
+    Command::OtherRun,
+    Command::SingleBack,
+    Command::SingleStep,
+    Command::Manual,
+    Command::Moment,
+    Command::ChangeProtocol,
+    Command::ServiceLevels,
+    Command::Details,
+    Command::Follow,
+    Command::Again,
+    Command::Home,
+    Command::Remedy,
+    Command::Compare,
+    Command::Observe,
+    Command::Picture,
+    Command::Remedies,
+    Command::Taxonomy,
 ];
 
 /// Returns whether a command got its default key after the first release, so that a user's keymap
 /// may bind that key to something else.
 fn has_later_default(command: Command) -> bool {
-    let Command::Action(action) = command else { return true };
-    matches!(action, Action::Talk(_)) || LATER_DEFAULTS.contains(&action)
+    !command.is_of_lab() || matches!(command, Command::Talk(_)) || LATER_DEFAULTS.contains(&command)
 }
 
 /// A key in a keymap file that another command already has.
@@ -189,13 +196,13 @@ impl Binding {
     }
 
     fn is_users_lab_key(self) -> bool {
-        matches!(self.command, Command::Action(_)) && !self.is_default()
+        self.command.is_of_lab() && !self.is_default()
     }
 
     /// Returns whether this is the default key of a command that belongs to particular screens,
     /// such as Ping, and not of a lab action or a common command.
     fn is_screens_own_default(self) -> bool {
-        let is_shared = matches!(self.command, Command::Action(_)) || self.command.is_contextual();
+        let is_shared = self.command.is_of_lab() || self.command.is_contextual();
         !is_shared && self.is_default()
     }
 }

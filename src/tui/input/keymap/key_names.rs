@@ -183,7 +183,7 @@ pub(super) fn digit(typed: char, last_layout: &mut usize) -> Option<char> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tui::input::action::ACTIONS;
+    use crate::tui::input::command::Command;
     use crate::tui::input::keymap::Keymap;
 
     #[test]
@@ -206,7 +206,7 @@ mod tests {
     #[test]
     fn displayed_key_names_round_trip() {
         let keymap = Keymap::default();
-        for key in ACTIONS.iter().flat_map(|entry| keymap.keys(entry.action)) {
+        for key in Command::definitions().flat_map(|definition| keymap.keys(definition.command)) {
             assert_eq!(parse(&key).map(display_name), Some(key));
         }
     }

@@ -6,10 +6,7 @@
 //! A user's keymap file overrides the default keys. `parse_file` parses its text, and `conflicts`
 //! decides who gets a key that is already in use. `key_names` parses and formats keys. Performing
 //! commands and reading the file from disk happen elsewhere.
-//!
-//! The public methods take an `Action`. A `Command` is either an `Action` or a private command.
 
-mod attachment;
 mod conflicts;
 mod hints;
 mod key_names;
@@ -18,7 +15,6 @@ mod parse_file;
 use std::fmt;
 use std::sync::LazyLock;
 
-use attachment::Attachment;
 pub(crate) use hints::Hints;
 pub use key_names::parse;
 use key_names::{display_name, normalize};
@@ -26,7 +22,7 @@ use parse_file::File;
 
 use super::command::{Command, Scope};
 use super::{Code, Key, Modifiers};
-use crate::tui::input::action::{ACTIONS, Action, TalkAction};
+use crate::tui::input::command::TalkAction;
 
 /// Maximum size of a keymap file: many times what it takes to bind every action.
 pub const KEYMAP_MAX_BYTES: usize = 64 * 1024;
@@ -58,8 +54,6 @@ pub struct Keymap {
     digit_layout: usize,
     /// Whether arrow keys are named in words, for a screen that shows only ASCII.
     pub(crate) spells_arrows: bool,
-    /// Private data of the `State` that owns this keymap.
-    pub(crate) attachment: Attachment,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,24 +89,11 @@ impl std::error::Error for KeysError {}
 
 impl Default for Keymap {
     fn default() -> Keymap {
-        Keymap {
-            bindings: DEFAULTS.clone(),
-            digit_layout: 0,
-            spells_arrows: false,
-            attachment: Attachment::default(),
-        }
+        Keymap { bindings: DEFAULTS.clone(), digit_layout: 0, spells_arrows: false }
     }
 }
 
 impl Keymap {
-    /// Applies the valid key bindings in a keymap file.
-    ///
-    /// # Errors
-    /// Returns the first error: invalid syntax, an unknown action or key, or a key bound twice.
-    pub fn change(&mut self, file: &str, text: &str) -> Result<(), KeysError> {
-        self.take(file, text).into_iter().next().map_or(Ok(()), Err)
-    }
-
     /// Applies the valid bindings in a file and returns errors for the rest. An action whose listed
     /// keys are all invalid keeps its current keys.
     pub fn take(&mut self, file: &str, text: &str) -> Vec<KeysError> {
@@ -125,9 +106,9 @@ impl Keymap {
         errors
     }
 
-    /// Returns the action that a key has in the lab.
-    pub fn action(&self, key: impl Into<Key>) -> Option<Action> {
-        self.command(Scope::Lab, key.into())?.as_released()
+    /// Returns the command that a key has in the lab.
+    pub fn lab_command(&self, key: impl Into<Key>) -> Option<Command> {
+        self.command(Scope::Lab, key.into())
     }
 
     /// Returns the one command that a key triggers in `scope`. This is the usual lookup.
@@ -152,8 +133,8 @@ impl Keymap {
     /// the text of dialogs and lessons names them.
     pub(crate) fn dialog_command(&self, scope: Scope, key: Key) -> Option<Command> {
         self.command(scope, key).or(match key.code {
-            Code::Enter => Some(Action::Open.into()),
-            Code::Esc => Some(Action::Back.into()),
+            Code::Enter => Some(Command::Open),
+            Code::Esc => Some(Command::Back),
             _ => None,
         })
     }
@@ -172,7 +153,7 @@ impl Keymap {
         let unshifted = Key { modifiers: key.modifiers.without_shift(), ..key };
         let mut bindings = self.bound_to(key).chain(self.bound_to(unshifted));
         bindings.find_map(|binding| match binding.command {
-            Command::Action(Action::Talk(action)) => Some(action),
+            Command::Talk(action) => Some(action),
             _ => None,
         })
     }
@@ -208,14 +189,9 @@ impl Keymap {
         key_names::digit(written, &mut self.digit_layout)
     }
 
-    /// Returns the display names of an action's keys.
-    pub fn keys(&self, action: Action) -> Vec<String> {
-        self.in_lab().names(action.into()).collect()
-    }
-
-    /// Returns the display name of an action's first key, or an empty string if it is unbound.
-    pub fn key(&self, action: Action) -> String {
-        self.in_lab().name(action)
+    /// Returns the display name of a command's first key, or an empty string if it is unbound.
+    pub fn key(&self, command: Command) -> String {
+        self.in_lab().name(command)
     }
 
     pub(crate) const fn hints(&self, scope: Scope) -> Hints<'_> {
@@ -244,7 +220,7 @@ impl Keymap {
 
     /// Returns the first key of a talk action for a key hint, or an empty string if it is unbound.
     pub(crate) fn talk_key(&self, action: TalkAction) -> String {
-        let command = Command::from(Action::Talk(action));
+        let command = Command::Talk(action);
         let Some(binding) = self.bindings.iter().find(|binding| binding.command == command) else {
             return String::new();
         };
@@ -253,12 +229,6 @@ impl Keymap {
             (Code::PageUp, Modifiers::NONE) => "PgUp".to_owned(),
             _ => self.display(binding.key),
         }
-    }
-
-    /// Lists the names of the actions that have no key.
-    pub fn without_key(&self) -> Vec<&'static str> {
-        let unbound = ACTIONS.iter().filter(|entry| self.keys(entry.action).is_empty());
-        unbound.map(|entry| entry.id).collect()
     }
 }
 
@@ -273,6 +243,16 @@ impl Binding {
 mod tests {
     use super::key_names::parse;
     use super::*;
+
+    impl Keymap {
+        pub(crate) fn change(&mut self, file: &str, text: &str) -> Result<(), KeysError> {
+            self.take(file, text).into_iter().next().map_or(Ok(()), Err)
+        }
+
+        pub(crate) fn keys(&self, command: Command) -> Vec<String> {
+            self.in_lab().names(command).collect()
+        }
+    }
 
     #[test]
     fn a_stored_keymap_may_use_keys_that_later_got_a_default() {
@@ -310,10 +290,10 @@ mod tests {
             .change("my.ron", r#"{ "quit": ["x"], "why": ["e"], "details": ["i"] }"#)
             .expect("sound");
         let on_call = |c| keymap.command(Scope::OnCall, Code::Char(c).into());
-        assert_eq!(on_call('x'), Some(Action::Quit.into()));
+        assert_eq!(on_call('x'), Some(Command::Quit));
         assert_eq!(on_call('e'), Some(Command::PingFromPeers));
         assert_eq!(on_call('i'), Some(Command::Hint));
-        assert_eq!(on_call('d'), Some(Action::Details.into()));
+        assert_eq!(on_call('d'), Some(Command::Details));
         assert_eq!(keymap.command(Scope::Design, Code::Char('i').into()), Some(Command::Hint));
         let hint = |scope| keymap.hints(scope).name(Command::Hint);
         assert_eq!([Scope::OnCall, Scope::Design, Scope::Exercise].map(hint), ["i", "i", "i"]);
@@ -328,9 +308,9 @@ mod tests {
             DEFAULTS.iter().filter(|it| matches!(it.scope, Scope::Exercise | Scope::Course));
         // This key is newer than users' keymaps, so there it is the one that gives way.
         let of_lessons = of_lessons.filter(|it| it.command != Command::SkipTask);
-        for default in of_lessons.filter(|it| {
-            !it.command.applies_everywhere() && !matches!(it.command, Command::Action(_))
-        }) {
+        for default in
+            of_lessons.filter(|it| !it.command.applies_everywhere() && !it.command.is_of_lab())
+        {
             let key = display_name(default.key).to_lowercase();
             for action in ["run", "crash-stop", "taxonomy", "quit", "why"] {
                 let mut keymap = Keymap::default();
@@ -348,17 +328,17 @@ mod tests {
             .change("my.ron", r#"{ "run": ["space", "g"], "go-to": [], "quit": ["x"] }"#)
             .expect("sound");
         let command = |scope, c| keymap.command(scope, Code::Char(c).into());
-        assert_eq!(command(Scope::Lab, 'g'), Some(Action::Run.into()));
+        assert_eq!(command(Scope::Lab, 'g'), Some(Command::Run));
         assert_eq!(command(Scope::Course, 'g'), Some(Command::Glossary));
         assert_eq!(command(Scope::Course, 'x'), Some(Command::Skip));
-        assert_eq!(command(Scope::Course, 'q'), Some(Command::QUIT));
+        assert_eq!(command(Scope::Course, 'q'), Some(Command::Quit));
         assert_eq!(command(Scope::Lab, 'q'), None);
 
         keymap = Keymap::default();
         keymap
             .change("my.ron", r#"{ "run": ["g"], "go-to": [], "glossary": ["G"] }"#)
             .expect("sound");
-        assert_eq!(keymap.command(Scope::Course, Code::Char('g').into()), Some(Action::Run.into()));
+        assert_eq!(keymap.command(Scope::Course, Code::Char('g').into()), Some(Command::Run));
     }
 
     #[test]
@@ -368,10 +348,10 @@ mod tests {
         assert_eq!(keymap.take("my.ron", text), []);
         let command = |scope, key| keymap.command(scope, parse(key).expect("a key"));
         for scope in [Scope::Lab, Scope::Course, Scope::Taxonomy] {
-            assert_eq!(command(scope, "G"), Some(Action::Run.into()));
+            assert_eq!(command(scope, "G"), Some(Command::Run));
         }
-        assert_eq!(command(Scope::Lab, "F"), Some(Action::Why.into()));
-        assert_eq!(command(Scope::Lab, "backspace"), Some(Command::BACK));
+        assert_eq!(command(Scope::Lab, "F"), Some(Command::Why));
+        assert_eq!(command(Scope::Lab, "backspace"), Some(Command::Back));
         assert_eq!(command(Scope::Course, "backspace"), Some(Command::StepBack));
         assert_eq!(command(Scope::Course, "w"), Some(Command::Glossary));
         assert_eq!(keymap.hints(Scope::Course).name(Command::Glossary), "w");
@@ -382,7 +362,7 @@ mod tests {
         for text in [r#"{ "run": ["space", "g"] }"#, r#"{ "quit": ["q", "s"] }"#] {
             let mut keymap = Keymap::default();
             assert_eq!(keymap.take("my.ron", text).len(), 1, "{text}");
-            let own = DEFAULTS.iter().filter(|it| !matches!(it.command, Command::Action(_)));
+            let own = DEFAULTS.iter().filter(|it| !it.command.is_of_lab());
             assert!(own.into_iter().all(|it| keymap.bindings.contains(it)), "{text}");
         }
     }
@@ -390,16 +370,17 @@ mod tests {
     #[test]
     fn default_keymap_is_valid_and_has_the_documented_keys() {
         let keymap = Keymap::default();
-        let ask = |text: &str| keymap.action(parse(text).expect("a key"));
-        assert_eq!(ask("space"), Some(Action::Run));
-        assert_eq!(ask("p"), Some(Action::Run));
-        assert_eq!(ask("ctrl-p"), Some(Action::Palette));
-        assert_eq!(ask("-"), Some(Action::Slower));
-        assert_eq!(ask("f1"), Some(Action::Help));
+        let ask = |text: &str| keymap.lab_command(parse(text).expect("a key"));
+        assert_eq!(ask("space"), Some(Command::Run));
+        assert_eq!(ask("p"), Some(Command::Run));
+        assert_eq!(ask("ctrl-p"), Some(Command::Palette));
+        assert_eq!(ask("-"), Some(Command::Slower));
+        assert_eq!(ask("f1"), Some(Command::Help));
         for digit in '1'..='9' {
-            assert_eq!(ask(&digit.to_string()), Some(Action::Class(digit)));
+            assert_eq!(ask(&digit.to_string()), Some(Command::Class(digit)));
         }
-        let free = keymap.without_key();
+        let unbound = Command::definitions().filter(|it| it.keys.is_empty());
+        let free: Vec<_> = unbound.map(|it| it.id).collect();
         assert_eq!(free, ["heal-all", "switch-branch", "new-seed", "theme", "mouse", "motion"]);
     }
 
@@ -407,21 +388,24 @@ mod tests {
     fn shift_is_the_same_from_every_terminal() {
         let keymap = Keymap::default();
         for modifiers in [Modifiers::NONE, Modifiers::SHIFT] {
-            assert_eq!(keymap.action(Key { code: Code::Char('?'), modifiers }), Some(Action::Help));
+            assert_eq!(
+                keymap.lab_command(Key { code: Code::Char('?'), modifiers }),
+                Some(Command::Help)
+            );
         }
         let back = Key { code: Code::Tab, modifiers: Modifiers::SHIFT };
-        assert_eq!(keymap.action(back), Some(Action::PreviousPane));
+        assert_eq!(keymap.lab_command(back), Some(Command::PreviousPane));
         let shouted = Key { code: Code::Char('q'), modifiers: Modifiers::SHIFT };
-        assert_eq!(keymap.action(shouted), None);
+        assert_eq!(keymap.lab_command(shouted), None);
     }
 
     #[test]
     fn a_file_changes_what_it_names_and_nothing_else() {
         let mut keymap = Keymap::default();
         keymap.change("my.ron", "{ \"run\": [\"r\", \"é\"], \"why\": [] }").expect("sound");
-        assert_eq!(keymap.keys(Action::Run), ["r", "é"]);
-        assert!(keymap.keys(Action::Why).is_empty());
-        assert_eq!(keymap.keys(Action::Quit), ["q"]);
+        assert_eq!(keymap.keys(Command::Run), ["r", "é"]);
+        assert!(keymap.keys(Command::Why).is_empty());
+        assert_eq!(keymap.keys(Command::Quit), ["q"]);
     }
 
     #[test]

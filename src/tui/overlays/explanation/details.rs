@@ -8,7 +8,7 @@
 use super::GUTTER;
 use super::causal_chain_sections::{Section, sections};
 use crate::causes::{Chain, explain_pending_request};
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::screen_context::Context;
@@ -132,14 +132,14 @@ fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
     if let Some(best) = &search.best
         && !lab.is_in_exercise()
     {
-        let key = context.keymap.key(Action::Remedy);
+        let key = context.keymap.key(Command::Remedy);
         paragraphs
             .push(Paragraph::new(StyleRole::Title, format!("Press {key} to rerun with {best}.")));
     }
     // Add a paragraph on the failure's probability over time only if it rose sharply at some
     // moment, because the paragraph offers a key that jumps there.
     if let Some((text, Some(_steepest_rise))) = &search.failure_probability {
-        let key = context.keymap.key(Action::NextMilestone);
+        let key = context.keymap.key(Command::NextMilestone);
         paragraphs
             .push(Paragraph::new(StyleRole::Text, format!("{text} Press {key} to go there.")));
     }

@@ -20,7 +20,7 @@ use ratatui::layout::Rect;
 use crate::causes::Progress;
 use crate::english;
 use crate::narration::walkthrough::Link;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::input::command::UP_DOWN;
 use crate::tui::lab::Lab;
 use crate::tui::lab::questions::Sentence;
@@ -264,7 +264,7 @@ fn describe_fix(
             let kind = if search.is_partial { "partial fix" } else { "fix" };
             format!("A {kind}: {best}.")
         } else {
-            let key = context.keymap.key(Action::Remedy);
+            let key = context.keymap.key(Command::Remedy);
             let caveat = if search.is_partial { " (a partial fix)" } else { "" };
             format!("Press {key} to rerun with {best}{caveat}.")
         };
@@ -290,8 +290,8 @@ mod tests {
     use crate::tui::app;
     use crate::tui::app::draw;
     use crate::tui::app::state::State;
-    use crate::tui::input::action::Arrow;
-    use crate::tui::input::action::variant;
+    use crate::tui::input::command::Arrow;
+    use crate::tui::input::fault_keys::variant;
     use crate::tui::screen_context::startup_options::{Options, Start};
 
     /// Opens a scenario and lets it run for some virtual seconds.
@@ -299,7 +299,7 @@ mod tests {
         let text = builtin::find(name).expect("it comes with the program");
         let scenario = read_scenario(name, text).expect("it is good");
         let start = Start::lab(scenario, 1, name);
-        let mut state = State::new(start, Options::default()).expect("the standard keys");
+        let mut state = State::new(start, Options::default());
         advance_secs(&mut state, seconds);
         state
     }
@@ -345,19 +345,19 @@ mod tests {
         advance_secs(&mut state, 1);
         let question = format!("Why does {leader} still act as leader?");
         assert!(screen(&mut state).concat().contains(&question));
-        app::update(&mut state, Action::Why);
+        app::perform(&mut state, Command::Why);
         let first = screen(&mut state);
         assert!(first[0].contains(&question), "{first:#?}");
         assert!(first.concat().contains(&format!("{leader} does not know that")), "{first:#?}");
-        app::update(&mut state, Action::NextPane);
+        app::perform(&mut state, Command::NextPane);
         let first = screen(&mut state);
         // The pointer follows the selection through the diagram, and times are a key away.
         let pointer =
             |rows: &[String]| rows.iter().position(|row| row.trim_start().starts_with("──►"));
-        app::update(&mut state, Action::Move(Arrow::Down));
+        app::perform(&mut state, Command::Move(Arrow::Down));
         let second = screen(&mut state);
         assert!(pointer(&first).is_some() && pointer(&first) < pointer(&second), "{second:#?}");
-        app::update(&mut state, Action::Details);
+        app::perform(&mut state, Command::Details);
         assert!(
             !second.concat().contains("1.000s") && screen(&mut state).concat().contains("1.000s")
         );
@@ -369,7 +369,7 @@ mod tests {
         let slow_link = variant('4', 'l').expect("it is one of them");
         state.lab.as_mut().expect("a run is open").inject(slow_link);
         advance_secs(&mut state, 4);
-        app::update(&mut state, Action::Why);
+        app::perform(&mut state, Command::Why);
         while state.is_busy() {
             app::tick(&mut state, 0, &mut || true);
         }
@@ -388,7 +388,7 @@ mod tests {
         let deaf = variant('8', 'd').expect("it is one of them");
         state.lab.as_mut().expect("a run is open").inject(deaf);
         advance_secs(&mut state, 3);
-        app::update(&mut state, Action::Why);
+        app::perform(&mut state, Command::Why);
         while state.is_busy() {
             app::tick(&mut state, 0, &mut || true);
         }
@@ -396,7 +396,7 @@ mod tests {
         let search = lab.remedy_search.as_ref().expect("clients noticed");
         assert!(!search.summary.is_empty(), "{search:?}");
         assert!(search.best.is_some(), "{:?}", search.summary);
-        app::update(&mut state, Action::Remedy);
+        app::perform(&mut state, Command::Remedy);
         let lab = state.lab.as_ref().expect("another run is open");
         assert!(lab.running && lab.session.clock() == crate::sim::Instant::ZERO);
         assert_eq!(lab.session.scenario().faults.len(), 1, "the rerun has the same fault");

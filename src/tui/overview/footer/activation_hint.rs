@@ -7,7 +7,6 @@ use crate::faults::Target;
 use crate::faults::classes::crash_recovery;
 use crate::lab::what_if::trigger::Trigger;
 use crate::sim::{Address, FaultId};
-use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::input::keymap::Keymap;
 
@@ -38,18 +37,18 @@ pub(super) fn hint(advice: Advice, selected: &Target, keymap: &Keymap) -> Next {
     let (keys, instruction) = match trigger {
         Trigger::Wait => {
             let text = format!("{fault} is latent, but will act by itself. Speed up to get there.");
-            return Next::new(keymap.key(Action::Faster), text);
+            return Next::new(keymap.key(Command::Faster), text);
         }
         Trigger::Failover => {
             let text =
                 format!("{fault} is latent. To activate it, select the leader and crash it.");
-            return Next::new(keymap.key(Action::Class(CRASH_STOP_DIGIT)), text);
+            return Next::new(keymap.key(Command::Class(CRASH_STOP_DIGIT)), text);
         }
         Trigger::Elect => (manual_mode_keys(Command::TimeOut, keymap), "let # time out and lead"),
         Trigger::Write => (manual_mode_keys(Command::Write, keymap), "send # a write"),
         Trigger::Read => (manual_mode_keys(Command::Read, keymap), "send # a read"),
         Trigger::Restart => {
-            let class_key = keymap.key(Action::Class(CRASH_RECOVERY_DIGIT));
+            let class_key = keymap.key(Command::Class(CRASH_RECOVERY_DIGIT));
             (format!("{class_key} {}", crash_recovery::DISK_KEPT.letter), "restart #")
         }
     };

@@ -2,8 +2,8 @@
 
 use crate::faults;
 use crate::lab::{Fault, FaultStatus};
-use crate::tui::input::action;
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
+use crate::tui::input::fault_keys;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::widgets::key_row::{GAP, KeyHint, columns};
 use crate::tui::widgets::paragraphs::wrap_pieces;
@@ -22,9 +22,9 @@ pub(crate) fn rows<'a>(
         unhealed.map(|(fault, _)| faults::class(&fault.spec).title()).collect();
 
     // A digit may open a menu with a second class. The bar names only the first.
-    let classes = ('1'..='9').filter_map(|digit| action::classes(digit).next());
+    let classes = ('1'..='9').filter_map(|digit| fault_keys::classes(digit).next());
     let hints =
-        classes.map(|class| (keymap.key(Action::Class(class.digit)), class.title().to_owned()));
+        classes.map(|class| (keymap.key(Command::Class(class.digit)), class.title().to_owned()));
     // `columns` includes the gap after a hint, but `wrap_pieces` wants the two widths apart.
     let gap_and_width = |hint: &KeyHint| (GAP, columns(hint) - GAP);
     let no_indents = (0, 0);

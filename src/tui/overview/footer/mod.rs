@@ -17,7 +17,7 @@ use unicode_width::UnicodeWidthStr;
 use super::summary::RunSummary;
 use super::{Controls, Picture, RowAllocator};
 use crate::lab::{Fault, FaultStatus};
-use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::views::timeline;
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
@@ -127,16 +127,16 @@ fn draw_keys(
 
 /// Selects the few key hints that are shown beside a wrapped class bar.
 fn main_hints(faults: &[(Fault, FaultStatus)], controls: &Controls<'_>) -> Vec<KeyHint> {
-    let mut hints = hints_for(&[Action::Heal, Action::Run, Action::Why], controls);
+    let mut hints = hints_for(&[Command::Heal, Command::Run, Command::Why], controls);
     // Until there is a fault to heal or explain, the key for going back takes their place.
     if faults.is_empty() {
-        hints.extend(hints_for(&[Action::Back], controls));
+        hints.extend(hints_for(&[Command::Back], controls));
     }
-    hints.extend(hints_for(&[Action::Help], controls));
+    hints.extend(hints_for(&[Command::Help], controls));
     hints
 }
 
-fn hints_for(actions: &[Action], controls: &Controls<'_>) -> Vec<KeyHint> {
+fn hints_for(actions: &[Command], controls: &Controls<'_>) -> Vec<KeyHint> {
     let keys: Vec<String> = actions.iter().map(|action| controls.keymap.key(*action)).collect();
     controls.keys.iter().filter(|(key, _)| keys.contains(key)).cloned().collect()
 }

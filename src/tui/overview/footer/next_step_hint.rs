@@ -20,8 +20,8 @@ use crate::lab::text::statements::stale_leader_question;
 use crate::narration::lab_experiments::{Comparison, LabExperiment};
 use crate::oracles::{Finding, Subject};
 use crate::sim::FaultId;
-use crate::tui::input::action::Action;
-use crate::tui::input::{command::Command, keymap::Keymap};
+use crate::tui::input::command::Command;
+use crate::tui::input::keymap::Keymap;
 use crate::tui::overview::is_service_graph;
 use crate::tui::overview::summary::RunSummary;
 
@@ -126,21 +126,21 @@ fn tour_hint(summary: &RunSummary<'_>, selected: &Target, keymap: &Keymap) -> Op
             if summary.selected_faults != [fault] {
                 return None;
             }
-            let why = keymap.key(Action::Why);
+            let why = keymap.key(Command::Why);
             let prompt = format!("Heal {fault} to go on, or first press {why} for an explanation.");
-            Next::new(keymap.key(Action::Heal), prompt)
+            Next::new(keymap.key(Command::Heal), prompt)
         }
         TourStep::Activate(advice) => activation_hint::hint(advice, selected, keymap),
         TourStep::Repair(Some(repair)) => {
             let prompt = format!("{}. What changes?", english::capitalised(&repair.does));
-            Next::new(keymap.key(Action::Heal), prompt)
+            Next::new(keymap.key(Command::Heal), prompt)
         }
         TourStep::Recover => {
             let fault = newest_fault?.fault.id;
             Next::without_keys(format!("{fault} is healed. The next experiment follows."))
         }
         TourStep::Compare(comparison) => {
-            Next::new(keymap.key(Action::Compare), comparison.hint.clone())
+            Next::new(keymap.key(Command::Compare), comparison.hint.clone())
         }
         TourStep::Restart => {
             let reason = if summary.assessment.all_findings().any(Finding::is_safety) {
@@ -148,7 +148,10 @@ fn tour_hint(summary: &RunSummary<'_>, selected: &Target, keymap: &Keymap) -> Op
             } else {
                 "The cluster has not recovered."
             };
-            Next::new(keymap.key(Action::Again), format!("{reason} Restart to try the next class."))
+            Next::new(
+                keymap.key(Command::Again),
+                format!("{reason} Restart to try the next class."),
+            )
         }
         TourStep::Repair(None) | TourStep::TryNextClass => {
             untried_class::suggest(summary, selected, &|action| keymap.key(action))
@@ -187,7 +190,7 @@ fn class_keys(
     }
 
     let digit = faults::class(&experiment.fault).digit;
-    let key = keymap.key(Action::Class(digit));
+    let key = keymap.key(Command::Class(digit));
     Some(if opens_menu(digit, session) { format!("{key} {}", variant.letter) } else { key })
 }
 
@@ -197,7 +200,7 @@ fn class_keys(
 /// The first of these that applies wins: wait for an armed fault to be triggered, step through an
 /// election, ask about a stale leader, ask why a failure happened, heal a fault, wait for the
 /// scenario's own fault, and inject a class that has not been tried.
-pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) -> String) -> Next {
+pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Command) -> String) -> Next {
     let assessment = &summary.assessment;
     let session = summary.session();
     if let Some(active) = assessment.active_fault()
@@ -209,20 +212,20 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
     let has_failed = assessment.failure().is_some();
     let has_leaderless_period = summary.leaderless_period.is_some();
     if assessment.state == State::NoLeader && has_leaderless_period && !has_failed {
-        return Next::new(key(Action::Next), "Step to the next event.".to_owned());
+        return Next::new(key(Command::Next), "Step to the next event.".to_owned());
     }
     if let Some(finding) = assessment.stale_leader_finding()
         && let Subject::Node(stale_leader) = finding.subject
     {
-        return Next::new(key(Action::Why), stale_leader_question(session, stale_leader));
+        return Next::new(key(Command::Why), stale_leader_question(session, stale_leader));
     }
 
     let has_violation = assessment.violation().is_some();
     if (has_failed || has_violation) && !summary.view().has_explanation() {
-        return Next::new(key(Action::Why), "How did this happen?".to_owned());
+        return Next::new(key(Command::Why), "How did this happen?".to_owned());
     }
     if assessment.active_fault().is_some() {
-        return suggest_healing(summary, selected, key(Action::Heal));
+        return suggest_healing(summary, selected, key(Command::Heal));
     }
 
     // Suggest no fault before the scenario's first scheduled one. A scheduled crash right after

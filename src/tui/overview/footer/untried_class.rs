@@ -9,7 +9,8 @@ use super::{CORRELATED_DIGIT, CRASH_RECOVERY_DIGIT, CRASH_STOP_DIGIT};
 use crate::faults::classes::gray;
 use crate::faults::{self, Target};
 use crate::lab::Session;
-use crate::tui::input::action::{self, Action};
+use crate::tui::input::command::Command;
+use crate::tui::input::fault_keys;
 use crate::tui::overview::is_service_graph;
 use crate::tui::overview::summary::RunSummary;
 
@@ -48,7 +49,7 @@ const ZONE_PROMPT_WITHOUT_QUORUM: &str = "Cut the power to a whole zone. What is
 pub(super) fn suggest(
     summary: &RunSummary<'_>,
     selected: &Target,
-    key: &dyn Fn(Action) -> String,
+    key: &dyn Fn(Command) -> String,
 ) -> Next {
     let session = summary.session();
     let prompts = if is_service_graph(summary.view()) { SERVICE_PROMPTS } else { PROMPTS };
@@ -57,7 +58,7 @@ pub(super) fn suggest(
         .find(|(digit, _)| !has_tried(*digit, summary) && can_inject(*digit, selected, session));
     let Some((digit, usual_prompt)) = untried else {
         let prompt = "You have tried every class. Which protocol tolerates which?".to_owned();
-        return Next::new(key(Action::Table), prompt);
+        return Next::new(key(Command::Table), prompt);
     };
 
     let prompt = special_prompt(digit, summary).unwrap_or(usual_prompt);
@@ -69,7 +70,7 @@ pub(super) fn suggest(
     };
 
     // In a class's menu, a second press of its key picks a fault type.
-    let class_key = key(Action::Class(digit));
+    let class_key = key(Command::Class(digit));
     let keys =
         if opens_menu(digit, session) { format!("{class_key} {class_key}") } else { class_key };
     Next::new(keys, prompt.replace('#', &target_name(target, summary)))
@@ -78,7 +79,7 @@ pub(super) fn suggest(
 /// Returns whether the user has tried the class that a digit injects, in this run or an earlier one.
 fn has_tried(digit: char, summary: &RunSummary<'_>) -> bool {
     // A digit's menu may have a second class, which the prompt is not about.
-    let Some(class) = action::classes(digit).next() else { return false };
+    let Some(class) = fault_keys::classes(digit).next() else { return false };
     let mut injected = summary.view().faults.iter();
     injected.any(|(fault, _)| faults::class(&fault.spec).name == class.name)
         || summary.tried_classes.contains(&class.name)
@@ -87,7 +88,7 @@ fn has_tried(digit: char, summary: &RunSummary<'_>) -> bool {
 /// Returns whether the lab would accept the default fault of the class that a digit injects.
 fn can_inject(digit: char, target: &Target, session: &Session) -> bool {
     let scenario = session.scenario();
-    let Some((_, variant)) = action::menu_variants(digit, Some(scenario)).next() else {
+    let Some((_, variant)) = fault_keys::menu_variants(digit, Some(scenario)).next() else {
         return false;
     };
     session.refusal(&(variant.make)(target, scenario.nodes)).is_none()
@@ -122,7 +123,7 @@ fn target_name(target: &Target, summary: &RunSummary<'_>) -> String {
 
 /// Returns whether a failure class has several fault types, so that its key opens a menu.
 pub(super) fn opens_menu(digit: char, session: &Session) -> bool {
-    action::menu_variants(digit, Some(session.scenario())).nth(1).is_some()
+    fault_keys::menu_variants(digit, Some(session.scenario())).nth(1).is_some()
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ use rows::Row;
 
 use super::RowAllocator;
 use super::summary::RunSummary;
-use crate::incidents::builtin_summaries::Incident;
+use crate::incidents;
 use crate::lab::Session;
 use crate::lab::assessment::Bar;
 use crate::sim::{Instant, Span};
@@ -203,8 +203,8 @@ impl<'a> Painter<'a> {
 
         let (step, ticks) = self.axis.ticks(TICK_GAP);
         for at in ticks {
-            let label = match Incident::of(session.scenario()) {
-                Some(incident) => incident.clock(at),
+            let label = match incidents::of(session.scenario()) {
+                Some(incident) => incident.time_of_day(at),
                 None if step >= Span::secs(60) => format!("{} min", at.0 / MICROS_PER_MINUTE),
                 None => format!("{} s", at.0 / MICROS_PER_SECOND),
             };

@@ -76,7 +76,7 @@ fn no_crashed_node_sends_whatever_the_user_does() {
         let mut session = start(&format!(
             "Scenario(title: \"t\", protocol: {protocol}(), nodes: 4, until: \"9s\")"
         ));
-        session.apply(RunCommand::say(&Sentence::StopClock));
+        session.apply(RunCommand::Script(Sentence::StopClock));
         for step in 0..40 {
             let number = mix(seed * 100 + step);
             let node = 1 + (number >> 8) % 4;
@@ -90,7 +90,7 @@ fn no_crashed_node_sends_whatever_the_user_does() {
                 _ => String::new(),
             };
             match session.try_sentence(&text) {
-                Ok(sentence) => _ = session.apply(RunCommand::say(&sentence)),
+                Ok(sentence) => _ = session.apply(RunCommand::Script(sentence)),
                 Err(_) if session.director().is_some_and(|it| !it.is_quiet()) => _ = session.step(),
                 Err(_) => {}
             }

@@ -52,7 +52,7 @@ fn is_safe(session: &Session) -> bool {
 
 fn say(session: &mut Session, text: &str) {
     let sentence = session.try_sentence(text).unwrap_or_else(|it| panic!("{text}: {it:?}"));
-    session.apply(RunCommand::say(&sentence));
+    session.apply(RunCommand::Script(sentence));
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn each_moment_plays_alike_on_every_seed_and_meets_its_expectation() {
     for (name, text) in MOMENTS {
         let scenario = read(text);
         assert_eq!(read(&scenario.to_ron()), scenario);
-        assert!(scenario.script().all(|line| !line.caption.is_empty()), "{name}");
+        assert!(scenario.script_lines().all(|line| !line.caption.is_empty()), "{name}");
         let [one, other] = [1, 77].map(|seed| act(scenario.clone(), seed));
         assert!(one.newest_records().eq(other.newest_records()), "{name}");
         let end = finish(other);
@@ -99,7 +99,7 @@ fn each_rule_has_a_script_that_is_unsafe_only_without_it() {
     for ((rule, name), on) in cases.into_iter().flat_map(|case| [(case, true), (case, false)]) {
         let mut scenario = read(moment(name));
         scenario.switches.retain(|it| it.switch != rule && it.switch != "store_ballot");
-        scenario.switches.push(super::PlannedSwitch {
+        scenario.switches.push(crate::lab::scenario::PlannedSwitch {
             at: Span::ZERO,
             switch: rule.to_owned(),
             on,
@@ -235,7 +235,7 @@ fn random_scripts_end_and_are_safe_within_the_fault_model() {
                         || ["->", "fires", "crash", "restart"].iter().all(|word| !it.contains(word))
                 });
             }
-            scenario.switches = lines.iter().map(|it| super::store(it)).collect();
+            scenario.script = lines.iter().map(|it| (*it).to_owned().into()).collect();
             assert_eq!(scenario.check(), Ok(()));
             let mut session = finish(act(scenario, seed));
             if !is_safe(&session) && (!is_synchronous || seed % 2 == 0) {

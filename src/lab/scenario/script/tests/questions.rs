@@ -177,7 +177,7 @@ fn is_given(answer: &Answer, session: &Session) -> bool {
 fn each_question_is_answered_in_fifteen_lines() {
     let wrong = QUESTIONS.iter().filter_map(|(question, settings, script, answer)| {
         let session = act(read(&file(settings, script)), 1);
-        let is_right = session.scenario().script().count() <= 15
+        let is_right = session.scenario().script.len() <= 15
             && session.idle_line().is_none()
             && is_given(answer, &session);
         (!is_right).then(|| (*question, session.idle_line()))
@@ -189,8 +189,8 @@ fn each_question_is_answered_in_fifteen_lines() {
 fn only_a_c_and_d_of_figure_7_can_be_elected() {
     let winners = (2..=7).filter(|node| {
         let mut scenario = read(moment("raft-figure-7"));
-        scenario.switches.truncate(9);
-        scenario.switches.push(crate::lab::scenario::script::store(&format!("n{node} times out")));
+        scenario.script.truncate(9);
+        scenario.script.push(format!("n{node} times out").into());
         is_given(&Answer::Leads(*node), &act(scenario, 1))
     });
     assert_eq!(winners.collect::<Vec<_>>(), [2, 4, 5]);

@@ -5,7 +5,7 @@ use super::Lecturer;
 use crate::lab::FaultStatus;
 use crate::share::share;
 use crate::sim::Address;
-use crate::tui::input::action;
+use crate::tui::input::fault_keys;
 use crate::tui::views::view_inputs::Selection;
 
 fn is_latent(lecturer: &mut Lecturer) -> bool {
@@ -62,7 +62,7 @@ fn no_hint_heals_a_latent_fault_and_its_keys_activate_it() {
     let mut advised = 0;
     let mut unadvised = Vec::new();
     for name in share(SCENARIOS) {
-        for variant in ('1'..='9').flat_map(action::variants) {
+        for variant in ('1'..='9').flat_map(fault_keys::variants) {
             let mut lecturer = Lecturer::in_lab(name);
             let last = lecturer.session().scenario().nodes;
             lecturer.lab().selection = Selection::Member(Address::Node(last));

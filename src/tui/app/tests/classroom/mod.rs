@@ -27,7 +27,7 @@ struct Lecturer(State);
 
 impl Lecturer {
     fn at(start: Start) -> Lecturer {
-        Lecturer(State::new(start, Options::default()).expect("the default keys"))
+        Lecturer(State::new(start, Options::default()))
     }
 
     /// Opens a built-in scenario, and lets it run for two seconds.

@@ -7,7 +7,6 @@ use crate::lab::what_if::settings::Settings;
 use crate::share::share;
 use crate::sim::Instant;
 use crate::tui::app::state::Overlay;
-use crate::tui::lab::comparison_menu::unfinished_setting;
 use crate::tui::screen_context::builtin_content;
 
 fn other(lecturer: &Lecturer) -> &Session {
@@ -50,8 +49,8 @@ fn every_number_of_the_menu_turns_one_way_at_least() {
         lecturer.press("4s");
         lecturer.skip(100);
         let rows = lecturer.lab().comparisons();
-        for (place, (_, row)) in rows.iter().enumerate() {
-            let Some(path) = unfinished_setting(row).map(|text| text.trim_end_matches('=')) else {
+        for (place, row) in rows.iter().enumerate() {
+            let Some(path) = row.number() else {
                 continue;
             };
             let mut values = vec![value(lecturer.session(), path)];

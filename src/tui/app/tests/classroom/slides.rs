@@ -152,8 +152,13 @@ fn anomaly_detection_is_offered_for_a_rare_gray_failure_and_notices_it() {
     lecturer.skip(8_000);
     assert!(!lecturer.screen().contains("ALARM"));
     let rows = lecturer.lab().comparisons();
-    let anomaly = rows.iter().find(|(_, row)| row.to_string() == "with anomaly detection");
-    lecturer.lab().open_comparison(&anomaly.expect("it is offered").1);
+    let anomaly = rows.iter().find(|row| row.to_string() == "with anomaly detection");
+    let Some(crate::tui::lab::comparison_menu::Choice::Run(anomaly)) =
+        anomaly.map(|row| &row.choice)
+    else {
+        panic!("it is offered")
+    };
+    lecturer.lab().open_comparison(anomaly);
     lecturer.wait();
     let other = &lecturer.lab().comparison.as_ref().expect("a comparison").run.session;
     assert!(Assessment::of(other).faults[0].noticed_by_monitor().is_some());

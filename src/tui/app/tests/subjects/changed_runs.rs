@@ -43,8 +43,8 @@ impl Run<'_> {
     }
 
     fn rows_under(&mut self, heading: Group) -> Vec<String> {
-        let rows = self.lab().comparisons().into_iter().filter(|(group, _)| *group == heading);
-        rows.map(|(_, variant)| variant.to_string()).collect()
+        let rows = self.lab().comparisons().into_iter().filter(|row| row.group == heading);
+        rows.map(|row| row.to_string()).collect()
     }
 
     fn select(&mut self, node: u16) {

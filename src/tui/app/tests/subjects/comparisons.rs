@@ -219,7 +219,7 @@ fn a_defence_is_offered_only_where_it_can_make_a_difference() {
         run.press("88");
         run.advance(100);
         assert_eq!(
-            run.lab().comparisons()[0].1.to_string() == "with CheckQuorum",
+            run.lab().comparisons()[0].to_string() == "with CheckQuorum",
             is_offered,
             "n{node}"
         );
