@@ -11,8 +11,8 @@ use crate::lab::parse::source_map::{Step, has_field};
 use crate::lab::scenario::script::{idle, saved_seed};
 use crate::lab::{Problem, Scenario, read_scenario};
 use crate::sim::Span;
+use crate::talks::IdleLine;
 use crate::talks::Talk;
-use crate::talks::deck::IdleLine;
 
 /// Warns of a talk's idle lines, up to the slide with the index `last_slide`.
 pub(super) fn warn_of_talk(argument: &str, talk: &Talk, last_slide: usize) {

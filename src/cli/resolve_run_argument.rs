@@ -203,7 +203,7 @@ impl Position {
     /// Returns the start of the step of `talk` that the position names. Fails if it is a time.
     pub fn step(&self, talk: &Talk) -> Result<TalkPosition> {
         let Position::Step(step) = self else {
-            let count = talk.steps.len();
+            let count = talk.slides.len();
             let message =
                 format!("a talk has steps instead of times; expected a number from 1 to {count}");
             return Err(message.into());

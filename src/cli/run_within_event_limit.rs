@@ -13,11 +13,12 @@ use crate::incidents::Incident;
 use crate::lab::replay::REPLAY_STEPS_MAX;
 use crate::lab::scenario::overrides;
 use crate::lab::{Scenario, ScenarioFile, Session};
-use crate::lessons::Lesson;
+use crate::lessons::LessonFile;
 use crate::lessons::course::CourseLesson;
 use crate::lessons::format::LessonStep;
 use crate::sim::{Instant, Span};
-use crate::talks::{Talk, TalkStep};
+use crate::talks::cast::CastSource;
+use crate::talks::{Figure, Talk};
 use crate::workloads::WorkloadSpec;
 
 /// Fails if any of the runs would exceed the limit. Each test is applied to all runs before the
@@ -133,13 +134,13 @@ pub(super) fn require_incident_within_limit(
     require_all_within_limit(&runs)
 }
 
-/// Applies [`require_within_limit`] to each run of a lesson. A lesson in the course format lists
-/// its runs itself. Any other has one scenario, which its comparison steps rerun with other
-/// settings.
-pub(super) fn require_lesson_within_limit(name: &str, lesson: &Lesson, seed: u64) -> Result<()> {
-    if let Some(course_lesson) = lesson.course_lesson() {
-        return require_course_lesson_within_limit(name, &course_lesson);
-    }
+/// Applies [`require_within_limit`] to each run of a lesson or an exercise. A lesson lists its runs
+/// itself. An exercise has one scenario, which its comparison steps rerun with other settings.
+pub(super) fn require_lesson_within_limit(name: &str, file: &LessonFile, seed: u64) -> Result<()> {
+    let lesson = match file {
+        LessonFile::Lesson(lesson) => return require_course_lesson_within_limit(name, lesson),
+        LessonFile::Exercise(exercise) => exercise,
+    };
 
     let base = lesson.scenario.scenario();
     require_within_limit(name, base, seed, base.until)?;
@@ -165,25 +166,29 @@ fn require_course_lesson_within_limit(name: &str, course_lesson: &CourseLesson) 
 
 /// Applies [`require_within_limit`] to each run and variant of a talk, as far as its steps play it.
 pub(super) fn require_talk_within_limit(name: &str, talk: &Talk) -> Result<()> {
-    if let Some(course_lesson) = talk.lesson_deck().as_ref().and_then(|deck| deck.course_lesson()) {
-        return require_course_lesson_within_limit(name, course_lesson);
+    if let Some(lesson) = talk.lesson() {
+        require_course_lesson_within_limit(name, lesson)?;
+    }
+    if let Some(CastSource::Script { scenario, seed, .. }) = &talk.casts {
+        let until = if scenario.script.is_empty() { Span::ZERO } else { scenario.until };
+        require_within_limit(name, scenario, *seed, until)?;
     }
 
-    // A step can play variants of its run, with other settings or commands, beside the run.
-    for (index, step) in talk.steps.iter().enumerate() {
-        for variant in &step.beside {
+    for (index, slide) in talk.slides.iter().enumerate() {
+        let Figure::SideBySide(excerpt, variants) = &slide.figure else { continue };
+        for variant in variants {
             if let Ok(varied_talk) = talk.with_variant(index, variant)
-                && let Some(run) = varied_talk.run(&step.run)
+                && let Some(run) = varied_talk.run_of(slide)
             {
-                require_within_limit(name, run.scenario(), run.seed, step_end(step))?;
+                require_within_limit(name, run.scenario(), run.seed, excerpt.end())?;
             }
         }
     }
 
     for run in &talk.runs {
         let scenario = run.scenario();
-        let steps = talk.steps.iter().filter(|step| step.run == run.name);
-        let mut until = steps.map(step_end).max().unwrap_or_default();
+        let excerpts = talk.excerpts_of(&run.name, talk.slides.len());
+        let mut until = excerpts.map(|(_, excerpt)| excerpt.end()).max().unwrap_or_default();
         // A script is played to its end, to learn whether each line does something.
         if !scenario.script.is_empty() {
             until = until.max(scenario.until);
@@ -191,9 +196,4 @@ pub(super) fn require_talk_within_limit(name: &str, talk: &Talk) -> Result<()> {
         require_within_limit(name, scenario, run.seed, until)?;
     }
     Ok(())
-}
-
-/// Returns how far a step of a talk plays its run.
-fn step_end(step: &TalkStep) -> Span {
-    step.until.unwrap_or(step.at)
 }

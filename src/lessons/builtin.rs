@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use super::format::Lesson;
+use super::LessonFile;
 use super::parse_lesson::read_lesson;
 use crate::lab::Report;
 use crate::lab::scenario::builtin;
@@ -164,7 +164,7 @@ pub const START: &str = include_str!("../../assets/start/lesson.ron");
 ///
 /// # Errors
 /// Fails if the lesson is invalid, which a test rules out.
-pub fn find(name: &str) -> Option<Result<Lesson, Report>> {
+pub fn find(name: &str) -> Option<Result<LessonFile, Report>> {
     let (_, text) = LESSONS.iter().find(|(known, _)| *known == name)?;
     Some(read_lesson(name, text))
 }

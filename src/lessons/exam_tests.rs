@@ -20,7 +20,11 @@ const SETTLED: Instant = Instant(8_000_000);
 const VERSIONS: [&str; 2] = ["1.0", "1.1"];
 
 fn exam() -> Lesson {
-    find(EXAM).expect("it is built in").expect("it is valid")
+    find(EXAM)
+        .expect("it is built in")
+        .expect("it is valid")
+        .into_exercise()
+        .expect("it is an exercise")
 }
 
 /// One way to read a choice.

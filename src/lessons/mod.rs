@@ -1,23 +1,24 @@
 //! Interactive lessons: predict an outcome, inject a fault, observe the run, and read the
 //! explanation.
 //!
-//! `course` has the lessons of format version 3. The rest serves versions 1 and 2, which the exercises
-//! and the exam use: `format` defines the lesson file, `validate` checks it, and `conditions` evaluates its
-//! predicates against a run. `tutor` leads the learner through the steps and produces a
-//! `page_content` for display. `progress` stores answers, and `lint` plays each lesson to find
-//! mistakes.
+//! There are two kinds, and a `LessonFile` holds either:
+//!
+//! - A *lesson* explains an idea, with a picture for each sentence. `course` has all of it.
+//! - An *exercise* lets the learner inject any fault, and judges the run. Tasks, reviews and the exam
+//!   are exercises. `format` defines one, `validate` and `lint` check it, and `conditions` evaluates
+//!   its goals. `tutor` leads the learner through it, and produces a `page_content` for display.
+//!
+//! `progress` stores the answers to both.
 //!
 //! Non-goals: scripted outcomes. A lesson names a scenario and asks questions, and the simulation
 //! determines what happens. A step is graded on the events of the run, never on the keys pressed.
 //! Rendering belongs in `tui` and file access in `cli`.
 //!
-//! CONTRIBUTING.md says how to add a lesson. The types of versions 1 and 2 are released and cannot
-//! grow, so new features belong in `course`.
+//! CONTRIBUTING.md says how to add a lesson.
 
 mod builtin;
 pub mod conditions;
 pub(crate) mod course;
-pub(crate) mod directive;
 #[cfg(test)]
 mod exam_tests;
 pub mod format;
@@ -49,7 +50,7 @@ pub use lint::autoplay::{Choices, Transcript, play};
 pub use lint::lint;
 pub(crate) use page_content::Offer;
 pub use page_content::{Input, Page};
-pub use parse_lesson::read_lesson;
+pub use parse_lesson::{LessonFile, read_lesson};
 pub use progress::{Damage, LessonProgress, Progress};
 pub use tutor::Tutor;
 pub use tutor::run_control::GRACE;

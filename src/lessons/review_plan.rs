@@ -56,7 +56,10 @@ struct DueAnswer {
 /// Returns the question bank.
 pub(crate) fn bank() -> &'static Lesson {
     static PARSED: OnceLock<Lesson> = OnceLock::new();
-    PARSED.get_or_init(|| read_lesson("review.ron", BANK).expect("a test checks the bank"))
+    PARSED.get_or_init(|| {
+        let file = read_lesson("review.ron", BANK).ok();
+        file.and_then(super::LessonFile::into_exercise).expect("a test checks the bank")
+    })
 }
 
 /// Lists the lessons that are due, starting with the most confident mistakes.

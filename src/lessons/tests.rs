@@ -1,24 +1,38 @@
 //! Tests of the requirements that every built-in lesson must meet.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
+use super::course::CourseLesson;
 use super::format::diagrams_and_metrics::Picture;
-use super::lint::autoplay::Answers;
 use super::*;
 
-fn all() -> impl Iterator<Item = (usize, &'static str, Lesson)> {
-    let read = |(index, (name, text)): (usize, &(&'static str, &str))| {
-        (index, *name, read_lesson(name, text).unwrap_or_else(|report| panic!("{report}")))
-    };
-    LESSONS.iter().enumerate().map(read)
+fn all() -> impl Iterator<Item = (&'static str, LessonFile)> {
+    let read = |name, text| read_lesson(name, text).unwrap_or_else(|report| panic!("{report}"));
+    LESSONS.iter().map(move |(name, text)| (*name, read(name, text)))
+}
+
+fn lessons() -> impl Iterator<Item = (&'static str, Arc<CourseLesson>)> {
+    all().take(COURSE).map(|(name, file)| match file {
+        LessonFile::Lesson(lesson) => (name, lesson),
+        LessonFile::Exercise(_) => panic!("{name} is in the course"),
+    })
+}
+
+fn exercises() -> impl Iterator<Item = (&'static str, Lesson)> {
+    all().skip(COURSE).map(|(name, file)| (name, file.into_exercise().expect(name)))
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_heading_matches_the_parsed_lesson() {
-    for (index, name, lesson) in all() {
-        let question = lesson.question.expect("each has a subtitle");
-        assert_eq!(heading(LESSONS[index].1), Some((&*question, lesson.minutes)), "{name}");
+    for ((name, file), (_, text)) in all().zip(LESSONS) {
+        let question = match &file {
+            LessonFile::Lesson(lesson) => lesson.question.as_deref(),
+            LessonFile::Exercise(exercise) => exercise.question.as_deref(),
+        };
+        let question = question.expect("each has a subtitle");
+        assert_eq!(heading(text), Some((question, file.minutes())), "{name}");
     }
 }
 
@@ -26,9 +40,12 @@ fn the_heading_matches_the_parsed_lesson() {
 #[ignore = "slow"]
 fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
     let mut missing = Vec::new();
-    for (_, name, lesson) in all().filter(|(_, name, _)| *name != EXAM) {
+    for (name, lesson) in lessons() {
+        assert!(lesson.takeaway.is_some() && !lesson.glossary_terms().is_empty(), "{name}");
+    }
+    for (name, lesson) in exercises().filter(|(name, _)| *name != EXAM) {
         let Some(LessonStep::End(end)) = lesson.steps.last() else { panic!("{name} has no End") };
-        assert!(lesson.is_strict() || lesson.course_lesson().is_some(), "{name}");
+        assert!(lesson.is_strict(), "{name}");
         assert!(end.takeaway.is_some() && !end.terms.is_empty(), "{name}");
         let unknown = end.terms.iter().filter(|term| glossary::find(term).is_none());
         missing.extend(unknown.map(|term| format!("{name}: {term}")));
@@ -44,7 +61,7 @@ fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
 #[test]
 #[ignore = "slow"]
 fn comparisons_show_a_quantity_or_what_each_node_knows() {
-    for (_, name, lesson) in all() {
+    for (name, lesson) in exercises() {
         for step in &lesson.steps {
             if let LessonStep::Compare(compare) = step {
                 let has_diagram = compare.picture == Some(Picture::Protocol);
@@ -59,20 +76,9 @@ fn comparisons_show_a_quantity_or_what_each_node_knows() {
 
 #[test]
 #[ignore = "slow"]
-fn only_an_attempt_that_reaches_the_pass_mark_earns_the_tick() {
-    for (_, name, lesson) in all().take(COURSE) {
-        for answers in [Answers::Right, Answers::Wrong(0)] {
-            let played = play(&lesson, Choices { answers, solution: 0 });
-            assert_eq!(played.progress.is_passed(), answers == Answers::Right, "{name}");
-        }
-    }
-}
-
-#[test]
-#[ignore = "slow"]
 fn a_review_asks_another_question_each_time_and_never_the_lessons_own() {
     assert_eq!(lint("review.ron", review_plan::BANK).first().map(ToString::to_string), None);
-    for (_, name, lesson) in all().take(COURSE) {
+    for (name, lesson) in lessons() {
         let finished = LessonProgress { finished: 1, ..LessonProgress::default() };
         let mut saved = BTreeMap::from([(name.to_owned(), finished)]);
         let asked = [100, 101].map(|today| {
@@ -85,8 +91,8 @@ fn a_review_asks_another_question_each_time_and_never_the_lessons_own() {
             review_plan::bank().question(topic.question).map(|it| it.question.as_str())
         });
         assert_ne!(asked[0], asked[1], "{name}");
-        let mut own = lesson.steps.iter().filter_map(LessonStep::question);
-        assert!(!own.any(|it| asked.contains(&Some(it.question))), "{name}");
+        let mut own = lesson.beats().map(|(_, beat)| course::markup::plain(&beat.text()));
+        assert!(!own.any(|it| asked.contains(&Some(it.as_str()))), "{name}");
     }
 }
 

@@ -5,8 +5,7 @@
 
 use std::cmp::Ordering;
 
-use super::format::{Answer, Question, Run, Talk, TalkStep};
-use super::from_replay_or_lesson::{caption_step, empty_talk, single_run};
+use super::{Answer, Excerpt, Figure, Question, Run, Slide, Talk};
 use crate::incidents::scenario_reference::ScenarioRef;
 use crate::incidents::{Class, Incident, IncidentRun, Occurrence, Rerun, Statistic, Step};
 use crate::lab::session::service_samples::PERIOD;
@@ -24,7 +23,7 @@ const DISTRACTORS: [(Class, &str); 5] = [
 /// Maximum number of what-ifs that become discussion questions on the handout.
 const DISCUSSED_WHAT_IFS_MAX: usize = 3;
 
-/// The name of the closing step, and of its run.
+/// The name of the closing slide, and of its run.
 const WHAT_IF_NAME: &str = "the what-if";
 
 /// The answers to the closing question, from the smallest improvement to the largest.
@@ -32,11 +31,11 @@ const IMPROVEMENTS: [&str; 3] = ["No better", "Somewhat better", "More than ten 
 
 pub(crate) fn build_talk(incident: &'static Incident) -> Talk {
     let baseline = incident.actual_run();
-    let mut steps = timeline_steps(&baseline);
-    let mut runs = vec![single_run(ScenarioRef::Incident(incident), incident.seed)];
-    if let Some((run, step)) = what_if_step(&baseline) {
+    let mut slides = timeline_slides(&baseline);
+    let mut runs = vec![Run::new(ScenarioRef::Incident(incident), incident.seed)];
+    if let Some((run, slide)) = what_if_slide(&baseline) {
         runs.push(run);
-        steps.push(step);
+        slides.push(slide);
     }
 
     let discussion = incident
@@ -48,16 +47,16 @@ pub(crate) fn build_talk(incident: &'static Incident) -> Talk {
     Talk {
         runs,
         discussion,
-        steps,
+        slides,
         terms: incident.terms.0.clone(),
-        ..empty_talk(incident.title.clone(), incident.summary.clone())
+        ..Talk::new(incident.title.clone(), incident.summary.clone())
     }
 }
 
-/// Builds one talk step for each event of the timeline, which plays from the previous event to that
+/// Builds one slide for each event of the timeline, which plays from the previous event to that
 /// one. `baseline` is the run of the outage as it happened.
-fn timeline_steps(baseline: &IncidentRun) -> Vec<TalkStep> {
-    let mut steps = Vec::new();
+fn timeline_slides(baseline: &IncidentRun) -> Vec<Slide> {
+    let mut slides = Vec::new();
     let mut start = Span::ZERO;
     for (index, Occurrence { step, sample }) in baseline.timeline().into_iter().enumerate() {
         let event = baseline.incident.step(step);
@@ -67,15 +66,14 @@ fn timeline_steps(baseline: &IncidentRun) -> Vec<TalkStep> {
         // answer is then already on screen.
         let question = if end > start { class_question(event, index) } else { None };
         let caption = if event.why.is_empty() { &event.details } else { &event.why };
-        steps.push(TalkStep {
+        slides.push(Slide {
             poll: question,
-            until: Some(end),
             notes: format!("{} {}", event.details, event.why),
-            ..caption_step(&event.id, start, caption)
+            ..Slide::new(&event.id, caption, Figure::Overview(Excerpt::between(start, end)))
         });
         start = end;
     }
-    steps
+    slides
 }
 
 /// Asks for the failure class of an event, if it has one. The event's `index` in the timeline
@@ -98,8 +96,8 @@ fn class_question(event: &Step, index: usize) -> Option<Question> {
     Some(Question { question, answers })
 }
 
-/// Builds the closing step, in which the audience predicts the suggested what-if, and its run.
-fn what_if_step(baseline: &IncidentRun) -> Option<(Run, TalkStep)> {
+/// Builds the closing slide, in which the audience predicts the suggested what-if, and its run.
+fn what_if_slide(baseline: &IncidentRun) -> Option<(Run, Slide)> {
     let incident = baseline.incident;
     let index = incident.what_ifs.iter().position(|what_if| what_if.suggested).unwrap_or(0);
     let description = incident.what_ifs.get(index)?.description();
@@ -111,15 +109,15 @@ fn what_if_step(baseline: &IncidentRun) -> Option<(Run, TalkStep)> {
     let question = first_figure.map(|(_, figure)| {
         prediction_question(&description, &figure.label, &figure.is, baseline, &rerun)
     });
-    let step = TalkStep {
-        run: WHAT_IF_NAME.to_owned(),
+    let whole_day = Excerpt::between(Span::ZERO, Span(incident.end().0));
+    let figure = Figure::Overview(Excerpt { run: WHAT_IF_NAME.to_owned(), ..whole_day });
+    let slide = Slide {
         poll: question,
-        until: Some(Span(incident.end().0)),
         notes: description,
-        ..caption_step(WHAT_IF_NAME, Span::ZERO, &rerun.what_if_result(&[index]))
+        ..Slide::new(WHAT_IF_NAME, &rerun.what_if_result(&[index]), figure)
     };
-    let run = single_run(ScenarioRef::Inline(Box::new(scenario)), incident.seed);
-    Some((Run { name: WHAT_IF_NAME.to_owned(), ..run }, step))
+    let run = Run::new(ScenarioRef::Inline(Box::new(scenario)), incident.seed);
+    Some((Run { name: WHAT_IF_NAME.to_owned(), ..run }, slide))
 }
 
 /// Asks how much a what-if improves a figure, such as the share of lost requests. Lower is better.

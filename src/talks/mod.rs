@@ -1,37 +1,46 @@
 //! Talks: lectures defined in files, in which every step is reproducible.
 //!
-//! This module contains the file format (`format`) and its validation (`validate`), navigation
-//! between steps (`navigation`), `audience_votes`, the state saved for a notes window and for
-//! resuming after a crash (`saved_state`), and the grading of homework (`homework_grading`).
+//! A `Talk` is a list of `Slide`s, each with a `Figure`. It is read from a `file`, or made from a
+//! lesson, an exercise, a script, a replay or an incident. `navigation` moves between its slides, and
+//! `cast` plays their pictures. The rest is about the audience's votes, the state that is saved for
+//! the notes window, and homework.
 //!
-//! A talk of version 2, a lesson or a script is a `deck` of slides.
-//!
-//! Non-goals: clocks, file I/O, key handling, drawing and scripted outcomes. A step names a run, a
-//! time and the commands to apply. The simulation determines what happens next, and a rehearsal
-//! reports steps whose outcome differs from what the talk says.
+//! Non-goals: clocks, file I/O, key handling, drawing and scripted outcomes. The simulation
+//! determines what happens, and a rehearsal reports slides whose outcome differs from what they say.
 //!
 //! To add a talk, put a file in `assets/talks` and list it in `TALKS`.
 
 pub mod audience_votes;
-pub(crate) mod deck;
+pub(crate) mod cast;
 #[cfg(feature = "terminal")]
 pub(crate) mod exercises;
-pub mod format;
+mod file;
+mod from_exercise;
 #[cfg(feature = "terminal")]
 pub(crate) mod from_incident;
-pub mod from_replay_or_lesson;
+mod from_lesson;
+mod from_replay;
+mod from_script;
 mod gray_check;
 pub mod homework_grading;
+mod idle_lines;
 pub mod navigation;
 mod near_miss;
 pub mod saved_state;
+mod talk;
 mod validate;
 mod validate_commands;
+mod validate_excerpts;
 
 pub use audience_votes::Votes;
-pub use format::{Answer, Question, Run, Talk, TalkStep, Variant, View, read_talk};
+pub use file::read_talk;
+pub use from_lesson::of_lesson;
+pub use from_replay::of_run;
+pub(crate) use from_script::of_script;
+pub(crate) use idle_lines::IdleLine;
 pub use navigation::{Phase, TalkPosition};
 pub use saved_state::SavedTalk;
+pub use talk::{Answer, Excerpt, Figure, Question, Run, Slide, Talk, Variant, View};
 
 use crate::lab::scenario::script::{SEED, moments::MOMENTS};
 use crate::lab::{Report, read_scenario};
@@ -71,8 +80,8 @@ pub(crate) fn present(name: &str) -> Option<Result<Talk, Report>> {
         return Some(talk);
     }
     if let Some(lesson) = lessons::find(name) {
-        return Some(lesson.map(|lesson| from_replay_or_lesson::of_lesson(&lesson)));
+        return Some(lesson.map(|lesson| of_lesson(&lesson)));
     }
     let (_, text) = MOMENTS.iter().find(|(known, _)| *known == name)?;
-    Some(read_scenario(name, text).map(|scenario| deck::of_script(scenario, SEED)))
+    Some(read_scenario(name, text).map(|scenario| of_script(scenario, SEED)))
 }

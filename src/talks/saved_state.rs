@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::Talk;
 use super::audience_votes::Votes;
-use super::format::Talk;
 use super::navigation::{Phase, TalkPosition};
 
 /// The saved state of a talk in progress.
@@ -43,7 +43,7 @@ impl SavedTalk {
     /// Finds the saved position in `talk`. The step is looked up by name, because the talk may have
     /// been edited since the state was saved.
     pub fn stop(&self, talk: &Talk) -> Option<TalkPosition> {
-        let step = talk.steps().iter().position(|step| step.name == self.step)?;
+        let step = talk.slides.iter().position(|step| step.name == self.step)?;
         let phase = if self.is_at_title {
             Phase::Title
         } else if self.is_at_step_end {

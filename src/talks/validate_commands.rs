@@ -1,7 +1,6 @@
-//! Checks that the commands of a talk step refer to targets, faults and switches that exist.
+//! Checks that the commands of an excerpt refer to targets, faults and switches that exist.
 
-use super::format::Talk;
-use super::navigation::TalkPosition;
+use super::{Excerpt, Talk, TalkPosition};
 use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::PlannedFault;
@@ -10,23 +9,24 @@ use crate::lab::{Problem, RunCommand, Scenario, Session};
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::{FaultId, Span};
 
-/// Validates the commands (the `does` field) of the talk step at `index`. The earlier steps must be
-/// valid.
+/// Validates the commands of the slide at `index`. The earlier slides must be valid.
 pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
-    let step = &talk.steps()[index];
-    let Some(run) = talk.run(&step.run) else { return Ok(()) };
+    let slide = &talk.slides[index];
+    let Some((excerpt, run)) = slide.figure.excerpt().zip(talk.run_of(slide)) else {
+        return Ok(());
+    };
     let scenario = run.scenario();
     let start = TalkPosition::step_start(index);
     let mut earlier: Vec<RunCommand> =
         talk.commands_until(start).into_iter().map(|(_, command)| command).collect();
 
-    for (position, command) in step.actions.iter().enumerate() {
+    for (position, command) in excerpt.actions.iter().enumerate() {
         let checked = match command {
             RunCommand::Inject { fault, .. } => {
                 // Wrap the fault as if the scenario had scheduled it, to reuse that validation.
                 let planned = PlannedFault {
                     id: String::new(),
-                    at: step.at,
+                    at: excerpt.at,
                     until: None,
                     fault: fault.clone(),
                 };
@@ -37,13 +37,14 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
                 "a step cannot run a script's line",
                 "`Inject`, `Heal` or `Set`",
             )),
-            RunCommand::Heal(id) => check_heal(*id, step.at, &earlier, scenario),
+            RunCommand::Heal(id) => check_heal(*id, excerpt.at, &earlier, scenario),
             // Look for the feature toggle in a newly started run first, which is cheap. Some
             // toggles exist only during a fault, so if it is not found there, simulate up to this
             // command and look again.
             RunCommand::Set { switch, .. } => {
-                check_switch(switch, &Session::new(scenario.clone(), run.seed))
-                    .or_else(|_| check_switch(switch, &run_to_command(talk, index, position)))
+                check_switch(switch, &Session::new(scenario.clone(), run.seed)).or_else(|_| {
+                    check_switch(switch, &run_to_command(talk, index, excerpt, position))
+                })
             }
         };
         checked.map_err(|problem| problem.under(&[Field("actions"), Item(position)]))?;
@@ -53,9 +54,9 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
 }
 
 /// Simulates a step's run until just before the step's command at `position`.
-fn run_to_command(talk: &Talk, step_index: usize, position: usize) -> Session {
+fn run_to_command(talk: &Talk, step_index: usize, excerpt: &Excerpt, position: usize) -> Session {
     let mut session = talk.simulate_to(TalkPosition::step_start(step_index), None);
-    for command in &talk.steps()[step_index].actions[..position] {
+    for command in &excerpt.actions[..position] {
         _ = session.apply(command.clone());
     }
     session

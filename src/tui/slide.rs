@@ -26,7 +26,7 @@ use crate::lessons::course::format::View;
 use crate::lessons::course::markup::Phrase;
 use crate::talks::Answer;
 use crate::talks::audience_votes::answer_letter;
-use crate::talks::deck::{ChainStage, RenderedSlide};
+use crate::talks::cast::{ChainStage, RenderedSlide};
 use crate::tui::cast::{FAULT_STYLE, motion};
 use crate::tui::course::figure::{self, Figure, FigureReport};
 use crate::tui::screen_context::front::Front;
@@ -135,7 +135,7 @@ fn trimmed_width(row: &Spans) -> usize {
 /// Draws the talk's title and the slide's number in the first row.
 fn draw_title(presenter: &Presenter, canvas: &mut Canvas<'_>) {
     let page = canvas.area;
-    let counter = format!("{} of {}", presenter.stop.step_index + 1, presenter.talk.steps().len());
+    let counter = format!("{} of {}", presenter.stop.step_index + 1, presenter.talk.slides.len());
     let counter_x = page.right().saturating_sub(counter.len() as u16);
 
     let mut row = Rect { width: counter_x.saturating_sub(page.x + 2), height: 1, ..page };
@@ -360,7 +360,7 @@ fn poll_rows(
     pointer_styles: &[StyleRole],
     width: u16,
 ) -> Vec<Spans> {
-    let step = &presenter.talk.steps()[presenter.stop.step_index];
+    let step = &presenter.talk.slides[presenter.stop.step_index];
     let Some(question) = &slide.question else { return Vec::new() };
     let Some(poll) = &step.poll else { return Vec::new() };
 

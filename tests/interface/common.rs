@@ -37,7 +37,10 @@ pub fn former_text(name: &str) -> String {
 }
 
 pub fn former_lesson(name: &str) -> faultlab::lessons::Lesson {
-    faultlab::lessons::read_lesson(name, &former_text(name)).expect("it is valid")
+    faultlab::lessons::read_lesson(name, &former_text(name))
+        .expect("it is valid")
+        .into_exercise()
+        .expect("it is an exercise")
 }
 
 pub fn open_former(name: &str) -> State {

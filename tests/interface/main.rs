@@ -48,7 +48,6 @@ mod cli {
 mod formats {
     mod aliases;
     mod backward_compatibility;
-    mod directives;
     mod former_scenarios;
     mod mutations;
     mod release_0_4;
@@ -57,6 +56,7 @@ mod formats {
     mod release_0_7;
     mod release_0_8;
     mod scenario_files;
+    mod script_lines;
     mod script_spelling;
     mod stored;
     mod stored_replays;

@@ -52,10 +52,10 @@ use crate::lab::scenario::script::saved_seed;
 use crate::lab::text::service_levels;
 use crate::lab::{Origin, Problem, Replay, Scenario, Session, decode, read_described};
 use crate::lessons;
-use crate::lessons::{LESSONS, Lesson, LessonStep};
+use crate::lessons::{LESSONS, LessonFile, LessonStep};
 use crate::sim::Instant;
 use crate::talks::read_talk;
-use crate::tui::app::{lint_lesson, talk_rehearsal};
+use crate::tui::app::{layout_warnings, talk_rehearsal};
 use crate::tui::input::keymap::Keymap;
 
 /// The ending of the files that are checked in a folder.
@@ -317,7 +317,7 @@ fn validate_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
 
     set_task(&format!("Playing every choice of the lesson {name}"));
     let mut errors = lessons::lint(name, text);
-    let (_, layout_warnings) = lint_lesson(name, text);
+    let layout_warnings = layout_warnings(name, text);
     // Forgive errors that arise only because a built-in scenario has changed since a release.
     let passes = |text: &str| lessons::lint(name, text).is_empty();
     if !errors.is_empty() && former_scenarios::accept_with_warning(name, text, passes) {
@@ -337,9 +337,14 @@ fn validate_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
 
 /// Reports a `next` lesson that the last page could not open. It must be the name of a built-in
 /// lesson, or the absolute path of a user's.
-fn unknown_next_lesson(lesson: &Lesson) -> Option<Problem> {
-    let Some(LessonStep::End(end)) = lesson.steps.last() else { return None };
-    let next = end.next.as_deref()?;
+fn unknown_next_lesson(file: &LessonFile) -> Option<Problem> {
+    let (next, parent) = match file {
+        LessonFile::Lesson(lesson) => (lesson.next.as_deref()?, Vec::new()),
+        LessonFile::Exercise(exercise) => {
+            let Some(LessonStep::End(end)) = exercise.steps.last() else { return None };
+            (end.next.as_deref()?, vec![Field("steps"), Item(exercise.steps.len() - 1)])
+        }
+    };
     let builtin_names = LESSONS.iter().map(|(name, _)| *name);
     let is_builtin = builtin_names.clone().any(|name| name == next);
     let path = Path::new(next);
@@ -349,10 +354,7 @@ fn unknown_next_lesson(lesson: &Lesson) -> Option<Problem> {
 
     let expected = "a built-in lesson or the absolute path of a file";
     let problem = unknown_name_error(&[Field("next")], next, expected, builtin_names);
-    // A course lesson has `next` at the top level of its file, and any other in its last step.
-    let last_step = [Field("steps"), Item(lesson.steps.len() - 1)];
-    let parent: &[_] = if lesson.course_source().is_some() { &[] } else { &last_step };
-    Some(problem.under(parent))
+    Some(problem.under(&parent))
 }
 
 fn examine_talk(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {

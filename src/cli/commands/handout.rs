@@ -14,7 +14,6 @@ use crate::cli::output::markdown;
 use crate::cli::output::talk_handout::{Handout, screen_file};
 use crate::cli::protect_files::{GeneratedFile, Output, require_distinct, require_unchanged};
 use crate::cli::{Result, files, idle_lines, print, print_error};
-use crate::talks::deck::Deck;
 use crate::talks::{Phase, Talk};
 use crate::tui::app::talk_rehearsal::{KeyTiming, RehearsedScreen};
 use crate::tui::app::{recording, talk_rehearsal};
@@ -76,11 +75,8 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let needs_screens = !args.questions || args.pictures.is_some();
     let screens = if needs_screens { capture_screens(&talk) } else { Vec::new() };
     let diagram = recording::handout_diagram(&talk);
-    // A talk may carry a *deck* of slides, which gives the questions' context and the solution.
-    let mut deck = talk.lesson_deck();
     let handout = Handout {
-        contexts: question_contexts(&talk, deck.as_mut()),
-        solution: deck.map_or_default(|deck| deck.solution),
+        contexts: question_contexts(&talk),
         talk: &talk,
         // The homework prints this name in a `faultlab lab --talk` command. If loading changed the
         // name, as it does by making a relative path absolute, print a placeholder instead.
@@ -111,13 +107,13 @@ fn capture_screens(talk: &Talk) -> Vec<RehearsedScreen> {
 }
 
 /// Returns, for each step, what a reader without the slides must know to answer its question. The
-/// text is empty if the step has no question, or the talk has no deck of slides.
-fn question_contexts(talk: &Talk, deck: Option<&mut Deck>) -> Vec<String> {
-    let mut contexts = vec![String::new(); talk.steps.len()];
-    let Some(deck) = deck else { return contexts };
-    for (index, step) in talk.steps.iter().enumerate() {
+/// text is empty if the step has no question or no cast.
+fn question_contexts(talk: &Talk) -> Vec<String> {
+    let mut contexts = vec![String::new(); talk.slides.len()];
+    let Some(mut player) = talk.cast_player() else { return contexts };
+    for (index, step) in talk.slides.iter().enumerate() {
         if step.poll.is_some() {
-            contexts[index] = deck.context(index);
+            contexts[index] = player.context(index);
         }
     }
     contexts

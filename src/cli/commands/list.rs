@@ -65,8 +65,8 @@ pub fn lessons(args: Args) -> Result<ExitCode> {
     let mut items = Vec::new();
     for &(name, text) in LESSONS {
         let lesson = read_lesson(name, text)?;
-        let description = lesson.title.clone();
-        let json = json!({ "name": name, "title": lesson.title, "minutes": lesson.minutes });
+        let description = lesson.title().to_owned();
+        let json = json!({ "name": name, "title": lesson.title(), "minutes": lesson.minutes() });
         items.push(ListItem { name: name.to_owned(), description, children: Vec::new(), json });
     }
     print_list("lessons", items, args)

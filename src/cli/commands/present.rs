@@ -1,7 +1,7 @@
 //! `faultlab present`: presents a talk, controlled with a presentation remote.
 //!
 //! A lesson, an incident, a script or a saved run can be presented too, and is first converted into
-//! a talk. A talk is a list of steps (`Talk::steps`), each of which plays part of a run.
+//! a talk. A talk is a list of steps (`Talk::slides`), each of which plays part of a run.
 //!
 //! `--check` *rehearses* a talk: it plays every step without a screen, and reports those that do
 //! not go as written.
@@ -29,8 +29,9 @@ use crate::lab::{Replay, RunSource};
 use crate::lessons::read_lesson;
 use crate::sim::Span;
 use crate::talks;
-use crate::talks::deck::{IdleLine, RehearsalProblem};
-use crate::talks::{Phase, SavedTalk, TALKS, Talk, from_replay_or_lesson, read_talk};
+use crate::talks::IdleLine;
+use crate::talks::cast::RehearsalProblem;
+use crate::talks::{Phase, SavedTalk, TALKS, Talk, read_talk};
 use crate::tui::app::talk_rehearsal::{self, RehearsedScreen};
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::talk::presenter::Presenter;
@@ -105,7 +106,7 @@ fn can_resume(saved: &SavedTalk, name: &str) -> bool {
 /// Loads the talk that an argument names: a replay token, a file or a built-in name.
 pub fn load_talk(wanted: &str) -> Result<NamedTalk> {
     let loaded = if token::is_meant(wanted) {
-        let talk = from_replay_or_lesson::of_run(&Replay::from_token(wanted)?)?;
+        let talk = talks::of_run(&Replay::from_token(wanted)?)?;
         require_talk_within_limit("token", &talk)?;
         NamedTalk { name: wanted.to_owned(), talk }
     } else if is_file(wanted) {
@@ -117,7 +118,7 @@ pub fn load_talk(wanted: &str) -> Result<NamedTalk> {
     };
 
     // A talk that was generated from a lesson without questions has no steps.
-    if loaded.talk.steps.is_empty() {
+    if loaded.talk.slides.is_empty() {
         return Err(format!("{} has no questions or actions to present", loaded.name).into());
     }
     for note in &loaded.talk.replay_notes {
@@ -152,7 +153,7 @@ fn load_builtin_talk(wanted: &str) -> Result<NamedTalk> {
 /// runs would exceed the limit on simulated events.
 fn talk_from_text(file: &str, text: &str) -> Result<Talk> {
     let talk = if is_lesson(text) {
-        from_replay_or_lesson::of_lesson(&read_lesson(file, text)?)
+        talks::of_lesson(&read_lesson(file, text)?)
     } else if is_incident(text) {
         let incident = incidents::read(file, text)?;
         require_incident_within_limit(file, incident, incident.seed)?;
@@ -175,11 +176,11 @@ fn is_saved_run(text: &str) -> bool {
 
 fn talk_from_saved_run(name: &str, text: &str) -> Result<Talk> {
     match RunSource::read(name, text)? {
-        RunSource::Replay(replay) => Ok(from_replay_or_lesson::of_run(&replay)?),
+        RunSource::Replay(replay) => Ok(talks::of_run(&replay)?),
         RunSource::Scenario(_, file) => {
             let seed = script::saved_seed(text).unwrap_or(script::SEED);
             require_within_limit(name, &file.scenario, seed, file.scenario.until)?;
-            Ok(talks::deck::of_script(file.scenario, seed))
+            Ok(talks::of_script(file.scenario, seed))
         }
     }
 }
@@ -207,13 +208,13 @@ fn check(wanted: &str) -> Result<ExitCode> {
 
 /// Prints each step with its planned time, the run's status at its end, its question and its text.
 fn print_outline(talk: &Talk, screens: &[RehearsedScreen]) -> Result<()> {
-    let steps = english::count(talk.steps.len(), "step");
+    let steps = english::count(talk.slides.len(), "step");
     let length = minutes(talk.duration());
     print(format_args!("{}{steps}, {length} minutes\n\n", paragraph(&talk.title)))?;
 
     let indent = " ".repeat(8);
     let mut start = Span::ZERO;
-    for (index, step) in talk.steps.iter().enumerate() {
+    for (index, step) in talk.slides.iter().enumerate() {
         // `Phase::StepEnd` is the pause at the end of a step.
         let end_screen = screens
             .iter()

@@ -335,7 +335,7 @@ fn talk_range(args: &Args, talk: &Talk) -> Result<RangeInclusive<TalkPosition>> 
             let step_index = position.step(talk)?.step_index;
             end_of_step(step_index)
         }
-        None => end_of_step(talk.steps.len() - 1),
+        None => end_of_step(talk.slides.len() - 1),
     };
     if to < from {
         return Err(BACKWARDS.to_owned().into());

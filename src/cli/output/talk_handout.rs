@@ -1,6 +1,6 @@
 //! The question sheet and the answer sheet of a talk, as Markdown.
 //!
-//! A talk is a series of steps (`Talk::steps`), some of which ask the audience a question. It may
+//! A talk is a series of steps (`Talk::slides`), some of which ask the audience a question. It may
 //! show an *incident*, which is a model of a real outage.
 //!
 //! A sheet is a list of Markdown blocks. Every text that comes from a file goes through `escape`.
@@ -11,7 +11,7 @@ use super::markdown::{escape, table};
 use crate::english;
 use crate::incidents::{Class, Incident};
 use crate::lessons::glossary;
-use crate::talks::{Phase, Question, Talk, TalkStep};
+use crate::talks::{Phase, Question, Slide, Talk};
 use crate::tui::app::talk_rehearsal::RehearsedScreen;
 use crate::tui::overview::talk_slides::Page;
 
@@ -39,8 +39,6 @@ pub(crate) struct Handout<'a> {
     /// For each step, the facts that its question assumes, which are printed before the question. A
     /// text may be empty.
     pub(crate) contexts: Vec<String>,
-    /// How to solve the homework. It may be empty.
-    pub(crate) solution: String,
     /// The diagram of the system, as Markdown.
     pub(crate) diagram: String,
     /// Whether the Markdown will be converted to HTML with the handout style sheet.
@@ -55,7 +53,7 @@ struct QuestionStep<'a> {
     number: usize,
     /// The step's index in the talk.
     index: usize,
-    step: &'a TalkStep,
+    step: &'a Slide,
     question: &'a Question,
 }
 
@@ -95,8 +93,8 @@ impl Handout<'_> {
         }
         blocks.extend(self.step_outcomes());
         blocks.extend(self.homework("###"));
-        if !self.solution.is_empty() {
-            blocks.push(format!("**Solution.** {}", escape(&self.solution)));
+        if !self.talk.solution.is_empty() {
+            blocks.push(format!("**Solution.** {}", escape(&self.talk.solution)));
         }
         blocks.extend(self.terms());
         blocks.extend(self.modelling_notes());
@@ -145,7 +143,7 @@ impl Handout<'_> {
     /// Formats a question with a box to tick for each answer, and `lines` lines for the reason.
     fn blank_question(&self, asked: &QuestionStep, lines: usize) -> String {
         let mut prompt = self.prompt(asked);
-        if let Some(run) = self.talk.run(&asked.step.run)
+        if let Some(run) = self.talk.run_of(asked.step)
             && !run.title.is_empty()
         {
             prompt = format!("{prompt} ({})", escape(&run.title));
@@ -242,7 +240,7 @@ impl Handout<'_> {
             return Vec::new();
         }
         let mut questions = Vec::new();
-        for (index, step) in self.talk.steps.iter().enumerate() {
+        for (index, step) in self.talk.slides.iter().enumerate() {
             if let Some(question) = &step.poll {
                 questions.push(QuestionStep { number: questions.len() + 1, index, step, question });
             }
@@ -253,8 +251,8 @@ impl Handout<'_> {
     /// Lists the incidents that the talk shows, each once.
     fn incidents(&self) -> Vec<&'static Incident> {
         let mut incidents = Vec::new();
-        for run in &self.talk.runs {
-            if let Some(incident) = self.talk.source_incident().or_else(|| run.scenario.incident())
+        for slide in &self.talk.slides {
+            if let Some(incident) = self.talk.incident_of(slide)
                 && !incidents.contains(&incident)
             {
                 incidents.push(incident);
@@ -266,7 +264,7 @@ impl Handout<'_> {
     /// Describes the outcome of one step of the talk: its headline and caption, or its comparison
     /// table and caption.
     fn step_outcome(&self, step_index: usize) -> String {
-        let step = &self.talk.steps[step_index];
+        let step = &self.talk.slides[step_index];
         let final_screen = self.screens.iter().position(|screen| {
             let is_end_of_step = screen.stop.phase == Phase::StepEnd;
             let screen_step = screen.stop.step_index;
@@ -290,9 +288,8 @@ impl Handout<'_> {
                 .collect();
             return format!("{}\n\n{caption}", table(&rows));
         }
-        // `step.beside` lists other runs that are shown side by side for comparison. The verdict
-        // describes a single run, so print it only if there are no others.
-        if step.beside.is_empty() && !screen.verdict.is_empty() {
+        // The headline describes a single run, so print it only if there are no others.
+        if step.figure.variants().is_empty() && !screen.verdict.is_empty() {
             format!("*{}*: {caption}", escape(&screen.verdict))
         } else {
             caption
@@ -307,8 +304,8 @@ impl Handout<'_> {
         }
         let has_questions = !self.question_steps().is_empty();
         let mut blocks = Vec::new();
-        for (index, step) in self.talk.steps.iter().enumerate() {
-            let is_plain_comparison = step.poll.is_none() && !step.compares.is_empty();
+        for (index, step) in self.talk.slides.iter().enumerate() {
+            let is_plain_comparison = step.poll.is_none() && !step.figure.table_rows().is_empty();
             if !has_questions || is_plain_comparison {
                 blocks.push(self.step_outcome(index));
             }

@@ -25,7 +25,7 @@ use crate::sim::rng::mix;
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename = "Lesson", deny_unknown_fields)]
-pub(crate) struct CourseLesson {
+pub struct CourseLesson {
     pub version: u32,
     pub title: String,
     #[serde(default)]
@@ -42,7 +42,7 @@ pub(crate) struct CourseLesson {
     /// The faults that moves can inject, by the names that pictures show.
     #[serde(default)]
     pub faults: BTreeMap<String, FaultSpec>,
-    pub steps: Vec<Step>,
+    pub(crate) steps: Vec<Step>,
     #[serde(default)]
     pub takeaway: Option<String>,
     #[serde(default)]
@@ -532,7 +532,7 @@ impl Choice {
 }
 
 impl CourseLesson {
-    pub fn beats(&self) -> impl Iterator<Item = (Place, &Beat)> {
+    pub(crate) fn beats(&self) -> impl Iterator<Item = (Place, &Beat)> {
         self.steps.iter().enumerate().flat_map(|(step_index, step)| {
             step.beats
                 .iter()
@@ -547,7 +547,7 @@ impl CourseLesson {
     }
 
     /// Returns whether the beat at `place` is the first of a step that has a `setup`.
-    pub fn starts_run(&self, place: Place) -> bool {
+    pub(crate) fn starts_run(&self, place: Place) -> bool {
         place.beat == 0 && self.steps[place.step].setup.is_some()
     }
 
@@ -563,7 +563,7 @@ impl CourseLesson {
     }
 
     /// Returns a hash of where the decisions are, which tells whether a saved position still holds.
-    pub fn outline_hash(&self) -> u64 {
+    pub(crate) fn outline_hash(&self) -> u64 {
         let keys: Vec<String> =
             self.beats().map(|(_, beat)| beat.key().unwrap_or_default()).collect();
         keys.join(",").bytes().fold(1, |hash, byte| mix(hash ^ u64::from(byte)))
@@ -572,5 +572,12 @@ impl CourseLesson {
     /// Lists the words that the beats introduce in bold. A reply cannot, since it may never be seen.
     pub fn terms(&self) -> Vec<String> {
         self.beats().flat_map(|(_, beat)| markup::terms(&beat.text())).collect()
+    }
+
+    /// Returns the glossary's names for those terms.
+    pub fn glossary_terms(&self) -> Vec<String> {
+        let terms = self.terms();
+        let entries = terms.iter().filter_map(|term| crate::lessons::glossary::find(term));
+        entries.map(|entry| entry.name.clone()).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! Lessons of format version 3, in which each sentence comes with a picture of a real run.
+//! Lessons, in which each sentence comes with a picture of a real run.
 //!
 //! A lesson is a list of *steps*. A step has a *cast*, which lists the nodes, clients and charts to
 //! draw, and *beats*, the pages that the learner reads one at a time. A beat plays *moves*, such as
@@ -11,13 +11,10 @@
 //! picture    the result, as plain data for the TUI to draw
 //! player     leads a learner through the beats
 //! ```
-//!
-//! The public `Lesson` type cannot hold any of this, so `carrier` wraps a lesson in one.
 
 mod actors;
 mod background;
 mod broken_pointers;
-mod carrier;
 pub(crate) mod claim;
 mod conditions;
 mod description;
@@ -37,6 +34,7 @@ pub(crate) mod picture;
 #[cfg(test)]
 mod picture_tests;
 pub(crate) mod player;
+mod read;
 mod recorder;
 pub(crate) mod retry;
 mod retry_links;
@@ -54,6 +52,6 @@ pub(crate) mod usage;
 mod validate;
 mod values;
 
-pub(crate) use carrier::read;
 pub(crate) use evidence::{doubtful, unfounded, untrue};
-pub(crate) use format::CourseLesson;
+pub use format::CourseLesson;
+pub(crate) use read::read;

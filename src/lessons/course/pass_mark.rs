@@ -8,7 +8,7 @@ const GUESSING_MAX: f64 = 0.1;
 
 impl CourseLesson {
     /// Returns two thirds of the questions, or more if guessing would reach that too often.
-    pub fn pass_mark(&self) -> usize {
+    pub(crate) fn pass_mark(&self) -> usize {
         let chances = self.guessing_chances();
         let asked = chances.len() - 1;
         let two_thirds = Score { right: 0, asked }.needed();

@@ -172,7 +172,11 @@ fn every_exercise_is_offered_once_its_terms_are_taught() {
         let (known, later) = taught.split_at(index + 1);
         let is_early = |it: &&str| later.concat().contains(it) && !known.concat().contains(it);
         for exercise in course_lesson.exercises.iter().map(String::as_str).chain([TASKS[index]]) {
-            let lesson = find(exercise).expect("it is built in").expect("it is valid");
+            let lesson = find(exercise)
+                .expect("it is built in")
+                .expect("it is valid")
+                .into_exercise()
+                .expect("it is an exercise");
             let Some(LessonStep::End(end)) = lesson.steps.last() else { panic!("{exercise}") };
             let early: Vec<_> =
                 end.terms.iter().filter_map(|it| name(it)).filter(is_early).collect();

@@ -21,6 +21,7 @@ use super::tutor::learner_experiment::missing_event_label;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report};
+use crate::lessons::LessonFile;
 
 /// Maximum number of words that a lesson step may show before the learner acts (about half a minute
 /// of reading).
@@ -32,17 +33,12 @@ pub const WORDS_PER_MINUTE: usize = 200;
 /// Lints the source text of a lesson. Returns no reports if the lesson is valid.
 pub fn lint(name: &str, text: &str) -> Vec<Report> {
     let (lesson, mut problems) = match read_with_problems(name, text) {
-        Ok(parsed) => parsed,
+        Ok((LessonFile::Exercise(exercise), problems)) => (exercise, problems),
+        Ok((LessonFile::Lesson(lesson), _)) => {
+            return lesson.lint().into_iter().map(|problem| problem.report(name, text)).collect();
+        }
         Err(report) => return vec![report],
     };
-    // A lesson of format version 3 has its own linter.
-    if let Some(course_lesson) = lesson.course_lesson() {
-        return course_lesson
-            .lint()
-            .into_iter()
-            .map(|problem| problem.report(name, text))
-            .collect();
-    }
     // Play the lesson only if it passes static validation.
     if problems.is_empty() {
         check_word_counts(&lesson, &mut problems);

@@ -47,11 +47,11 @@ const DISCOURAGED_PHRASES: [(&str, &str); 28] = [
 
 /// Returns style warnings with their positions, or none if `text` does not parse as a lesson.
 pub fn advice(name: &str, text: &str) -> Vec<Report> {
-    // Version 3 has stricter limits, which are errors.
-    if crate::lessons::version::is_course_lesson(text) {
+    // A lesson has stricter limits, which are errors.
+    let Ok((crate::lessons::LessonFile::Exercise(lesson), errors)) = read_with_problems(name, text)
+    else {
         return Vec::new();
-    }
-    let Ok((lesson, errors)) = read_with_problems(name, text) else { return Vec::new() };
+    };
 
     let mut problems = Vec::new();
     for WordCount { path, words } in word_counts(&lesson) {

@@ -156,7 +156,11 @@ mod tests {
     use crate::lessons::{EXAM, find};
 
     fn exam() -> Lesson {
-        find(EXAM).expect("it is listed").expect("it is valid")
+        find(EXAM)
+            .expect("it is listed")
+            .expect("it is valid")
+            .into_exercise()
+            .expect("it is an exercise")
     }
 
     fn questions(exam: &Lesson) -> BTreeSet<String> {

@@ -81,11 +81,13 @@ fn vocabulary_cards(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> V
         .collect()
 }
 
-/// Returns a built-in lesson, which is parsed on first use.
+/// Returns a built-in exercise, which is parsed on first use.
 pub(crate) fn built_in(name: &str) -> Option<&'static Lesson> {
     static PARSED: [OnceLock<Option<Lesson>>; LESSONS.len()] =
         [const { OnceLock::new() }; LESSONS.len()];
-    PARSED[index_of(name)?].get_or_init(|| crate::lessons::find(name)?.ok()).as_ref()
+    PARSED[index_of(name)?]
+        .get_or_init(|| crate::lessons::find(name)?.ok()?.into_exercise())
+        .as_ref()
 }
 
 /// Lists the due questions that the learner has answered before.

@@ -25,7 +25,7 @@ use super::prompts::draw_prompt;
 use super::small_window::Notice;
 use super::state::{Overlay, State};
 use crate::english;
-use crate::talks::deck::RenderedSlide;
+use crate::talks::cast::RenderedSlide;
 use crate::talks::homework_grading;
 use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, choose_overview};

@@ -1,6 +1,6 @@
 //! Draws every page of a lesson at three sizes, and reports what a learner could not see.
 //!
-//! A course lesson has a screen of its own, and `course::check` checks it. This file checks the
+//! A lesson has a screen of its own, and `course::check` checks it. This file checks the
 //! other kind, an *exercise*, whose pages are drawn around a run. A `Tutor` holds the position in
 //! an exercise.
 
@@ -12,7 +12,7 @@ use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report, Session};
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::lint::visit_pages::visit_all_pages;
-use crate::lessons::{Lesson, Tutor, read_lesson};
+use crate::lessons::{Lesson, LessonFile, Tutor, read_lesson};
 use crate::tui::app::state::State;
 use crate::tui::course;
 use crate::tui::exercise::screen;
@@ -24,24 +24,20 @@ use crate::tui::views::view_inputs::Drawn;
 
 const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 
-/// Draws every page of a valid lesson, and returns (errors, warnings). Whatever depends on how we
-/// draw is a warning, since that changes between releases. So there are no errors.
-pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
-    let problems = find_problems(name, text).unwrap_or_default();
-    let warnings = problems.into_iter().map(|problem| problem.warning(name, text)).collect();
-    (Vec::new(), warnings)
-}
-
-/// Returns `None` if the lesson is not valid.
-fn find_problems(name: &str, text: &str) -> Option<Vec<Problem>> {
-    let lesson = read_lesson(name, text).ok()?;
+/// Draws every page of a lesson file, and warns of what does not fit. These are never errors, because
+/// the layout may change with any release. An invalid file has none.
+pub fn layout_warnings(name: &str, text: &str) -> Vec<Report> {
     let mut state = State::new(Start::Home, Options::default());
-    let Some(course_lesson) = lesson.course_lesson() else {
-        return Some(check_exercise(&mut state, name, &lesson));
+    let problems = match read_lesson(name, text) {
+        Ok(LessonFile::Exercise(exercise)) => check_exercise(&mut state, name, &exercise),
+        Ok(LessonFile::Lesson(lesson)) => {
+            let mut problems = course::unknown_names(&lesson);
+            problems.extend(course::check(lesson, &state.context()));
+            problems
+        }
+        Err(_) => Vec::new(),
     };
-    let mut problems = course::unknown_names(&course_lesson);
-    problems.extend(course::check(course_lesson, &state.context()));
-    Some(problems)
+    problems.into_iter().map(|problem| problem.warning(name, text)).collect()
 }
 
 /// Draws every page of an exercise, and returns the first problem of each step.
@@ -74,7 +70,6 @@ fn check_page(state: &State, tutor: &Tutor, (width, height): (u16, u16)) -> Opti
     let Fit { hidden_rows, figure } =
         screen::draw(&state.context(), lab, exercise, buf.area, &mut buf, &mut Drawn::default());
 
-    // The place of the step in the lesson file, which lists its steps under `beats`.
     let path = [Field("steps"), Item(tutor.step_index())];
     let size = format!("at {width}x{height}");
     // Text that runs off the screen is allowed only on the lesson's last page, which lists the

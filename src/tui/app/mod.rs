@@ -38,7 +38,7 @@ mod unsaved;
 use self::controllers::open_home_selection as home;
 #[cfg(feature = "terminal")]
 pub(super) use keys::is_too_small;
-pub use lesson_layout_lint::lint as lint_lesson;
+pub use lesson_layout_lint::layout_warnings;
 use state::{Overlay, State};
 
 use super::boards::Board;

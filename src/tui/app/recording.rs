@@ -16,7 +16,7 @@ use crate::incidents::reading_us;
 use crate::lab::session::service_samples::PERIOD;
 use crate::lessons::course::markup::Phrase;
 use crate::sim::{Instant, Span};
-use crate::talks::deck::RenderedSlide;
+use crate::talks::cast::RenderedSlide;
 use crate::talks::{Phase, Talk, TalkPosition};
 use crate::tui::input::command::TalkAction;
 use crate::tui::lab::Lab;
@@ -213,7 +213,7 @@ fn has_ended(state: &State, end: Instant, is_story: bool) -> bool {
 /// question.
 fn pause_us(talk: &Talk, stop: TalkPosition) -> u64 {
     // `Opens` is the title, `Begins` the start of a step, and `Stands` its end.
-    let step = &talk.steps()[stop.step_index];
+    let step = &talk.slides[stop.step_index];
     match stop.phase {
         Phase::Title => reading_us(&talk.goal),
         // The question at the start of a step.
@@ -232,8 +232,8 @@ pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
     let mut state = talk_rehearsal::open(talk);
     let mut size = HANDOUT_SIZE;
 
-    let has_slides = state.presenter.as_deref().is_some_and(Presenter::has_slides);
-    if has_slides {
+    let shows_cast = state.presenter.as_deref().is_some_and(Presenter::shows_cast);
+    if shows_cast {
         if let Some(first_question) = talk.stops().find(|stop| stop.is_step_start()) {
             navigate_talk::jump_to(&mut state, first_question);
         } else {

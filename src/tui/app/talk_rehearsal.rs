@@ -22,8 +22,8 @@ use super::{controllers, draw};
 use crate::lessons::course::usage::Usage;
 use crate::sim::rng::mix;
 use crate::talks::audience_votes::Votes;
-use crate::talks::deck::RehearsalProblem;
-use crate::talks::{Talk, TalkPosition, TalkStep};
+use crate::talks::cast::RehearsalProblem;
+use crate::talks::{Slide, Talk, TalkPosition};
 use crate::tui::course::figure::FigureReport;
 use crate::tui::export::svg::glyphs;
 use crate::tui::input::Code;
@@ -117,12 +117,12 @@ fn headline_matches(headline: &str, expected: &str) -> bool {
 /// status headline differs from the one that the talk expects.
 fn check_variant_headlines(talk: &Talk) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
-    for (index, step) in talk.steps().iter().enumerate() {
+    for (index, step) in talk.slides.iter().enumerate() {
         let plays = false;
         let runs = VariantRuns::default().at(talk, TalkPosition::step_end(index), plays);
-        for (variant, (name, session)) in step.beside.iter().zip(runs) {
+        for (variant, (name, session)) in step.figure.variants().iter().zip(runs) {
             let headline = verdict(&Lab::new(session, String::new()));
-            let expected = &variant.verdict;
+            let expected = &variant.headline;
             if !expected.is_empty() && !headline_matches(&headline, expected) {
                 problems.push(RehearsalProblem::Error(format!(
                     "{}: the headline of `{name}` is {headline}; the talk expects {expected}",
@@ -224,7 +224,7 @@ pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
 fn shown_headline(state: &State, stop: TalkPosition) -> String {
     let presenter = state.presenter.as_deref();
     let expected =
-        presenter.map_or("", |presenter| &presenter.talk.steps()[stop.step_index].verdict);
+        presenter.map_or("", |presenter| &presenter.talk.slides[stop.step_index].headline);
     if let Some(slide) = presenter.and_then(|presenter| presenter.slide.as_ref()) {
         return slide.headline.clone();
     }
@@ -335,7 +335,7 @@ fn numbers_not_on_screen<'a>(
 /// Lists what the slide on the screen gets wrong or cannot show.
 fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<RehearsalProblem>> {
     let (presenter, slide) = slide::shown(&state.context())?;
-    let deck = presenter.deck.as_ref()?;
+    let player = presenter.casts.as_ref()?;
     let mut screen = blank_screen();
     let report = slide::draw(&state.context(), screen.area, &mut screen, &mut Drawn::default());
 
@@ -345,14 +345,14 @@ fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<RehearsalProblem
     let picture_lines: Vec<_> =
         text.lines().skip(picture.y.into()).take(picture.height.into()).collect();
     let headline_and_picture = format!("{} {}", slide.headline, picture_lines.join(" "));
-    let mut problems = deck.lint(stop, slide, &headline_and_picture);
+    let mut problems = player.lint(stop, slide, &headline_and_picture);
     problems.extend(report.missing.iter().map(|target| slide.unmarked(target)));
 
     // Skip these checks for generated slides, which have no author to shorten them or to write
     // notes.
-    if deck.is_authored {
+    if player.is_authored {
         problems.extend(layout_warnings(&report, &text).into_iter().map(RehearsalProblem::Warning));
-        if stop.is_step_end() && presenter.talk.steps()[stop.step_index].notes.trim().is_empty() {
+        if stop.is_step_end() && presenter.talk.slides[stop.step_index].notes.trim().is_empty() {
             problems.push(RehearsalProblem::Error("no speaker notes".to_owned()));
         }
     }
@@ -378,12 +378,11 @@ fn layout_warnings(report: &FigureReport, screen_text: &str) -> Vec<String> {
     warnings
 }
 
-/// Lists what a step gets wrong or cannot show, in a talk of the older format. Such a talk has no
-/// slides, but a caption for each step over the run's own screen.
-fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<RehearsalProblem> {
+/// Lists what a slide with an excerpt gets wrong or cannot show.
+fn check_excerpt(step: &Slide, shown: &RehearsedScreen) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     let headline = &shown.verdict;
-    let expected = &step.verdict;
+    let expected = &step.headline;
     let has_expectation = shown.stop.is_step_end() && !expected.is_empty();
     if has_expectation && !headline_matches(headline, expected) {
         let message = format!("the headline is {headline}; the talk expects {expected}");
@@ -394,7 +393,7 @@ fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<RehearsalProblem>
 }
 
 /// Lists a caption's numbers that are not on the screen, and its lines that do not fit.
-fn caption_warnings(step: &TalkStep, shown: &RehearsedScreen) -> Vec<String> {
+fn caption_warnings(step: &Slide, shown: &RehearsedScreen) -> Vec<String> {
     // The talk's caption must fit between the one-column margins on each side of the screen.
     let (screen_width, _) = SCREEN;
     let width = usize::from(screen_width) - 2;
@@ -426,49 +425,48 @@ fn caption_warnings(step: &TalkStep, shown: &RehearsedScreen) -> Vec<String> {
 fn check(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
     let mut problems: Vec<_> =
         talk.idle_lines(usize::MAX).into_iter().map(RehearsalProblem::Idle).collect();
-    if let Some(mut deck) = talk.deck() {
+    if let Some(mut player) = talk.cast_player() {
         problems
-            .extend(deck.usage_problems(Usage::errors).into_iter().map(RehearsalProblem::Error));
-        problems.extend(deck.unfounded_answers().into_iter().map(RehearsalProblem::Warning));
+            .extend(player.usage_problems(Usage::errors).into_iter().map(RehearsalProblem::Error));
+        problems.extend(player.unfounded_answers().into_iter().map(RehearsalProblem::Warning));
         problems.extend(
-            deck.usage_problems(Usage::warnings).into_iter().map(RehearsalProblem::Warning),
+            player.usage_problems(Usage::warnings).into_iter().map(RehearsalProblem::Warning),
         );
-    }
-
-    let mut state = open(talk);
-    let has_slides = state.presenter.as_deref().is_some_and(Presenter::has_slides);
-    if has_slides {
-        problems.extend(check_slides(&mut state, talk));
+        problems.extend(check_casts(&mut open(talk), talk));
         problems.dedup();
-    } else {
-        problems.extend(check_older_talk(talk, screens));
     }
+    problems.extend(check_excerpts(talk, screens));
     problems
 }
 
-/// Shows each slide of the open talk, and checks it.
-fn check_slides(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
+/// Shows each slide of the open talk, and checks its cast.
+fn check_casts(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     for stop in talk.stops() {
         controllers::navigate_talk::jump_to(state, stop);
         for problem in check_slide(state, stop).unwrap_or_default() {
-            problems.push(problem.at(&talk.steps()[stop.step_index].name));
+            problems.push(problem.at(&talk.slides[stop.step_index].name));
         }
     }
     problems
 }
 
-/// Checks the screens, the side-by-side runs and the speaker notes of a talk without slides.
-fn check_older_talk(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
+/// Checks the screens, the side-by-side runs and the speaker notes of the slides with excerpts.
+fn check_excerpts(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     for screen in screens {
-        let step = &talk.steps()[screen.stop.step_index];
-        for problem in check_step(step, screen) {
+        let step = &talk.slides[screen.stop.step_index];
+        if step.figure.is_cast() {
+            continue;
+        }
+        for problem in check_excerpt(step, screen) {
             problems.push(problem.at(&step.name));
         }
     }
     problems.extend(check_variant_headlines(talk));
-    for step in talk.steps().iter().filter(|step| step.notes.trim().is_empty()) {
+    for step in
+        talk.slides.iter().filter(|step| !step.figure.is_cast() && step.notes.trim().is_empty())
+    {
         problems.push(RehearsalProblem::Error("no speaker notes".to_owned()).at(&step.name));
     }
     problems
@@ -500,7 +498,7 @@ pub(crate) fn rehearsal(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<Re
         if expected != Some(&screen) {
             let text =
                 format!("the screen differs after random key presses; it shows {}", screen.verdict);
-            problems.push(RehearsalProblem::Warning(text).at(&talk.steps()[stop.step_index].name));
+            problems.push(RehearsalProblem::Warning(text).at(&talk.slides[stop.step_index].name));
         }
         try_things(state, mix(salt ^ stop.step_index as u64));
     });

@@ -46,8 +46,7 @@ fn wait(state: &mut State) {
 #[ignore = "slow"]
 fn each_check_of_the_screen_can_fail() {
     let warnings = |text: &str| -> Vec<String> {
-        let (errors, warnings) = app::lint_lesson("mine.ron", text);
-        assert_eq!(errors, []);
+        let warnings = app::layout_warnings("mine.ron", text);
         warnings.iter().map(|it| it.message.to_string()).collect()
     };
     assert_eq!(warnings(START), [""; 0]);

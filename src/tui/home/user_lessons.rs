@@ -4,7 +4,7 @@
 //! shown.
 
 use crate::lab::Report;
-use crate::lessons::{Lesson, read_lesson};
+use crate::lessons::{LessonFile, read_lesson};
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry, UserLessonFile};
 
 /// A lesson loaded from one of the user's files.
@@ -12,14 +12,14 @@ use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry, UserLess
 pub struct UserLesson {
     file: UserLessonFile,
     /// The last version that loaded without errors.
-    pub lesson: Option<Lesson>,
+    pub lesson: Option<LessonFile>,
     /// The file's current error, as a one-line message.
     pub error: Option<String>,
 }
 
 impl UserLesson {
     /// Parses a file. If that fails, the lesson stays at its `last_valid` version.
-    fn read(file: UserLessonFile, last_valid: Option<Lesson>) -> UserLesson {
+    fn read(file: UserLessonFile, last_valid: Option<LessonFile>) -> UserLesson {
         let parsed = match &file.text {
             Ok(text) => read_lesson(&file.name, text).map_err(|report| in_a_line(&report)),
             Err(read_error) => Err(read_error.clone()),
@@ -37,7 +37,7 @@ impl UserLesson {
 
     /// Returns the lesson's entry, which shows the file's error or else the lesson's title.
     pub(crate) fn home_entry(&self) -> HomeEntry {
-        let title = self.lesson.as_ref().map(|lesson| lesson.title.clone());
+        let title = self.lesson.as_ref().map(|lesson| lesson.title().to_owned());
         let description = self.error.clone().or(title).unwrap_or_default();
         HomeEntry {
             kind: EntryKind::Lesson,

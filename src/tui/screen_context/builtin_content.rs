@@ -138,7 +138,7 @@ fn find_talk(name: &str) -> Result<Talk, String> {
     let is_token = token::is_meant(name);
     if is_token {
         let replay = Replay::from_token(name).map_err(|error| error.to_string())?;
-        return talks::from_replay_or_lesson::of_run(&replay).map_err(|error| error.to_string());
+        return talks::of_run(&replay).map_err(|error| error.to_string());
     }
     let talk = talks::present(name).ok_or_else(|| format!("There is no talk `{name}`."))?;
     talk.map_err(|report| report.to_string())
@@ -159,7 +159,7 @@ pub(crate) fn open_talk(link: &str) -> Result<Start, String> {
     if let Some(number) = step {
         presenter.stop = presenter.talk.numbered(number)?;
     }
-    if presenter.talk.steps().is_empty() {
+    if presenter.talk.slides.is_empty() {
         return Err("There is nothing to present.".to_owned());
     }
     Ok(Start::Talk(Box::new(presenter)))

@@ -39,10 +39,10 @@ impl Presenter {
         Some(self.step_card(is_finished))
     }
 
-    /// Builds the title slide. It defines terms only in a talk of the older format.
+    /// Builds the title slide. A cast introduces its own terms, so they are defined only before an excerpt.
     fn title_card(&self) -> Card {
         let mut rows = Vec::new();
-        if !self.has_slides() {
+        if !self.shows_cast() {
             let terms = self
                 .talk
                 .terms
@@ -79,13 +79,16 @@ impl Presenter {
             // Until the answer is revealed, show the slide that asks the question (`Page::Question`).
             // It omits the run's status headline, which would give the answer away.
             let (text, page) = match &step.poll {
-                Some(question) => (&question.question, Some(Page::Question)),
-                None => (&step.meanwhile, None),
+                Some(question) => (question.question.clone(), Some(Page::Question)),
+                None => (
+                    step.figure.excerpt().map_or_default(|excerpt| excerpt.meanwhile.clone()),
+                    None,
+                ),
             };
-            return Card { run: self.run_title(), statement: text.clone(), answers, page };
+            return Card { run: self.run_title(), statement: text, answers, page };
         }
 
-        if step.compares.is_empty() {
+        if step.figure.table_rows().is_empty() {
             return Card {
                 run: self.run_title(),
                 statement: step.caption.clone(),
@@ -151,19 +154,17 @@ impl Presenter {
     /// Returns a note for the audience if the talk's previous position showed a different run.
     fn run_change_note(&self) -> Option<&'static str> {
         // The incident view already says whether it shows the real events or an altered rerun.
-        let is_incident = self.talk.source_incident().is_some()
-            || self.run().is_some_and(|run| run.scenario.incident().is_some());
-        if is_incident {
+        if self.talk.incident_of(self.step()).is_some() {
             return None;
         }
 
-        let steps = self.talk.steps();
-        let run_name = &self.step().run;
+        let run_name = &self.run()?.name;
         let previous = self.talk.before(self.stop)?;
-        if previous == TalkPosition::TITLE || steps[previous.step_index].run == *run_name {
+        let previous_run = self.talk.run_of(&self.talk.slides[previous.step_index])?;
+        if previous == TalkPosition::TITLE || previous_run.name == *run_name {
             return None;
         }
-        let is_new = steps[..self.stop.step_index].iter().all(|step| step.run != *run_name);
+        let is_new = self.talk.excerpts_of(run_name, self.stop.step_index).next().is_none();
         Some(if is_new { "A new run, from the start" } else { "Back to an earlier run" })
     }
 }

@@ -3,8 +3,8 @@
 //! A *stop* is a position at which the talk pauses: the title slide, the question at the start of a
 //! step, or the end of a step. `go_to` moves to a stop and sets up the `Lab` that shows it.
 //!
-//! A talk of slides has a `Deck`, which supplies its pictures. Any other talk shows the lab's
-//! overview with a caption. The `caption` module writes the text that the audience sees.
+//! A `CastPlayer` supplies the pictures of casts. The other figures are the lab's overview with a
+//! caption. The `caption` module writes the text that the audience sees.
 //!
 //! The speaker can leave the script to try out questions from the audience. Moving through the talk
 //! discards such an experiment.
@@ -18,8 +18,8 @@ use crate::lab::{FaultStatus, Origin, Session};
 use crate::lessons::course::format::Member;
 use crate::sim::Address;
 use crate::sim::collections::SmallMap;
-use crate::talks::deck::{Deck, RenderedSlide};
-use crate::talks::{Run, SavedTalk, Talk, TalkPosition, TalkStep, View, Votes};
+use crate::talks::cast::{CastPlayer, RenderedSlide};
+use crate::talks::{Run, SavedTalk, Slide, Talk, TalkPosition, View, Votes};
 use crate::tui::cast::motion;
 use crate::tui::input::command::TalkAction;
 use crate::tui::input::keymap::Keymap;
@@ -59,9 +59,8 @@ pub struct Presenter {
     pub(super) comparison_rows: Vec<Row>,
     /// The alternative runs that a step shows beside its main run.
     variants: VariantRuns,
-    /// The slides, if this is a talk of slides.
-    pub(crate) deck: Option<Deck>,
-    /// The deck's slide at `stop`.
+    pub(crate) casts: Option<CastPlayer>,
+    /// The slide at `stop`, if its figure is a cast.
     pub(crate) slide: Option<RenderedSlide>,
     /// The index of the slide's run that the speaker has opened in the lab.
     pub(crate) opened_run: usize,
@@ -74,7 +73,7 @@ impl Presenter {
     pub fn new(name: String, talk: Talk) -> Presenter {
         let stop = talk.stops().next().unwrap_or(TalkPosition::step_end(0));
         Presenter {
-            deck: talk.deck(),
+            casts: talk.cast_player(),
             slide: None,
             opened_run: 0,
             played_us: None,
@@ -90,13 +89,13 @@ impl Presenter {
         }
     }
 
-    pub(super) fn step(&self) -> &TalkStep {
-        &self.talk.steps()[self.stop.step_index]
+    pub(super) fn step(&self) -> &Slide {
+        &self.talk.slides[self.stop.step_index]
     }
 
     /// Returns the run that the current step shows.
     pub(super) fn run(&self) -> Option<&Run> {
-        self.talk.run(&self.step().run)
+        self.talk.run_of(self.step())
     }
 
     pub(super) fn is_at_title(&self) -> bool {
@@ -118,7 +117,7 @@ impl Presenter {
         // Discard saved votes for questions that have since been removed, or have gained or lost an
         // answer.
         self.votes.retain(|name, votes| {
-            let step = self.talk.steps().iter().find(|step| step.name == *name);
+            let step = self.talk.slides.iter().find(|step| step.name == *name);
             let question = step.and_then(|step| step.poll.as_ref());
             question.is_some_and(|question| question.answers.len() == votes.first.len())
         });
@@ -141,8 +140,8 @@ impl Presenter {
         if let Some(cached) = self.session_cache.get(&stop) {
             return cached.clone();
         }
-        let session = match &mut self.deck {
-            Some(deck) => deck.show(stop).session,
+        let session = match self.cast_player(stop) {
+            Some(player) => player.show(stop).session,
             None => self.talk.simulate_to(stop, self.latest_cached_before(stop).cloned()),
         };
         self.session_cache
@@ -153,11 +152,13 @@ impl Presenter {
 
     /// Returns the latest cached state of the same run, from which a simulation can continue.
     fn latest_cached_before(&self, stop: TalkPosition) -> Option<&Session> {
-        let steps = self.talk.steps();
+        let run_at = |stop: TalkPosition| {
+            self.talk.slides[stop.step_index].figure.excerpt().map(|excerpt| &excerpt.run)
+        };
         let (_, session) = self
             .session_cache
             .range(..stop)
-            .filter(|(earlier, _)| steps[earlier.step_index].run == steps[stop.step_index].run)
+            .filter(|(earlier, _)| run_at(**earlier) == run_at(stop))
             .last()?;
         Some(session)
     }
@@ -179,16 +180,13 @@ impl Presenter {
         self.update_comparison();
 
         let mut lab = Lab::new(session, self.talk.title.clone());
-        // In a talk generated from an incident, an altered rerun is an inline scenario that does
-        // not name the incident. So ask the talk first, and the scenario second.
-        let generated_from = self.talk.source_incident();
-        if let Some(incident) = generated_from.or_else(|| self.run()?.scenario.incident()) {
+        if let Some(incident) = self.talk.incident_of(self.step()) {
             lab.show_as_incident(incident);
         }
 
         self.slide = None;
-        if let Some(deck) = &mut self.deck {
-            let slide = deck.show(stop);
+        if let Some(player) = self.cast_player(stop) {
+            let slide = player.show(stop);
             // If the picture is of an incident, move the lab's playback to the same moment.
             if let Some(sample) = slide.picture().sample() {
                 lab.show_sample(sample);
@@ -200,26 +198,31 @@ impl Presenter {
         // the audience does not wait long.
         let is_playing = bounds.until.is_some();
         lab.talk_runs.others = self.variants.at(&self.talk, stop, is_playing);
-        lab.talk_runs.main_label.clone_from(&self.step().run);
         lab.running = is_playing;
         if let Some(until) = bounds.until {
             lab.speed.take_at_most(until.since(bounds.from));
         }
-        // The bounds tell the lab where to pause, and `mark` is its default target for faults.
         lab.talk_bounds = Some(bounds);
         lab.last_target = default_target(&lab);
-        lab.picture = match self.step().view {
+        let excerpt = self.step().figure.excerpt();
+        lab.talk_runs.main_label = excerpt.map_or_default(|excerpt| excerpt.run.clone());
+        lab.picture = match excerpt.map_or_default(|excerpt| excerpt.view) {
             View::Cluster => Picture::Cluster,
             View::SpaceTime => Picture::SpaceTime(None),
         };
         lab
     }
 
+    /// Returns the player of the talk's casts, if the slide at `stop` has one.
+    pub(crate) fn cast_player(&mut self, stop: TalkPosition) -> Option<&mut CastPlayer> {
+        self.casts.as_mut().filter(|_| self.talk.slides[stop.step_index].figure.is_cast())
+    }
+
     /// Simulates the runs that the current step compares, and stores the table of their outcomes.
     fn update_comparison(&mut self) {
         let mut runs = Vec::new();
-        for (step_name, label) in self.step().compares.clone() {
-            if let Some(index) = self.talk.steps().iter().position(|step| step.name == step_name) {
+        for (step_name, label) in self.step().figure.table_rows().to_vec() {
+            if let Some(index) = self.talk.slides.iter().position(|step| step.name == step_name) {
                 runs.push((label, self.run_at(TalkPosition::step_end(index))));
             }
         }
@@ -297,19 +300,14 @@ impl Presenter {
         is_playing_to_stop(lab) || is_at_stop
     }
 
-    /// Returns `false` for a talk of the older format, which has captions over the lab's overview.
-    pub(crate) const fn has_slides(&self) -> bool {
-        self.deck.is_some()
+    /// Returns whether the current slide's figure is a cast, and not an excerpt in the lab's overview.
+    pub(crate) fn shows_cast(&self) -> bool {
+        self.step().figure.is_cast()
     }
 
     /// Returns whether the slide's animation is playing.
     pub(crate) const fn is_animating(&self) -> bool {
         self.played_us.is_some()
-    }
-
-    /// Lists the talk's key hints for the default keymap, as (key, label) pairs.
-    pub fn keys(&self, lab: &Lab) -> Vec<(String, String)> {
-        self.hints(lab, &Keymap::default())
     }
 
     /// Lists the talk's key hints for `keymap`, as (key, label) pairs.
@@ -336,7 +334,7 @@ impl Presenter {
 
     /// Formats the number of the current step, such as `3/12`.
     pub(crate) fn counter(&self) -> String {
-        format!("{}/{}", self.stop.step_index + 1, self.talk.steps().len())
+        format!("{}/{}", self.stop.step_index + 1, self.talk.slides.len())
     }
 }
 

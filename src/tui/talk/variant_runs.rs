@@ -24,14 +24,15 @@ impl VariantRuns {
         self.0.retain(|(cached, _), _| cached.step_index.abs_diff(stop.step_index) <= 1);
 
         let mut runs = Vec::new();
-        for (index, variant) in talk.steps()[stop.step_index].beside.iter().enumerate() {
+        for (index, variant) in talk.slides[stop.step_index].figure.variants().iter().enumerate() {
             let Ok(varied_talk) = talk.with_variant(stop.step_index, variant) else { continue };
             let mut session =
                 self.reach(&varied_talk, index, TalkPosition::step_start(stop.step_index), None);
             // `session` is now at the start of the step. Prepare it for playback, or advance it to
             // the end of the step if the talk is paused there.
             if is_playing {
-                for command in &varied_talk.steps()[stop.step_index].actions {
+                let excerpt = varied_talk.slides[stop.step_index].figure.excerpt();
+                for command in excerpt.iter().flat_map(|excerpt| &excerpt.actions) {
                     _ = session.apply(command.clone());
                 }
             } else if stop.is_step_end() {

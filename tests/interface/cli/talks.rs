@@ -15,7 +15,7 @@ use faultlab::lessons;
 use faultlab::lessons::LESSONS;
 use faultlab::sim::{Address, CrashDurability, Instant, Rate, Span};
 use faultlab::talks::homework_grading::mark;
-use faultlab::talks::{Answer, Phase, TALKS, Talk, TalkPosition, from_replay_or_lesson, read_talk};
+use faultlab::talks::{self, Answer, Phase, TALKS, Talk, TalkPosition, read_talk};
 use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, look, rehearse, try_things};
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
@@ -68,14 +68,14 @@ fn talk_opens_with_its_goal_and_reveals_no_answer_early() {
         let reads = |shown: &str, text: &str| shown.contains(&text[..text.len().min(60)]);
         assert!(reads(&shown[0].text(), &talk.goal), "{name}: {}", shown[0].text());
         let last = shown.last().unwrap().text();
-        for (_, compared) in &talk.steps.last().unwrap().compares {
+        for (_, compared) in talk.slides.last().unwrap().figure.table_rows() {
             assert!(last.contains(compared), "{name}: {compared} is missing in {last}");
         }
         for shown in shown.iter().filter(|shown| shown.stop.phase == Phase::StepStart) {
             // While a question is open, the run's outcome must be hidden, because it could reveal
             // the answer.
             assert!(!shown.text().contains("FAILURE"), "{name}: {}", shown.text());
-            let question = talk.steps[shown.stop.step_index].poll.as_ref().unwrap();
+            let question = talk.slides[shown.stop.step_index].poll.as_ref().unwrap();
             for answer in &question.answers {
                 assert!(!answer.why().is_empty(), "{name}: why {}", answer.text());
                 assert!(!shown.text().contains(answer.why()), "{name}: {}", answer.why());
@@ -100,7 +100,7 @@ fn verdict_is_hidden_during_playback() {
     assert!(!text.contains("FAILURE") && !text.contains('✓'), "{text}");
     let talk = talk("silence");
     let text = on_its_way(&mut state, TalkPosition::step_end(2));
-    assert!(text.contains(&talk.steps[2].meanwhile), "{text}");
+    assert!(text.contains(&talk.slides[2].figure.excerpt().unwrap().meanwhile), "{text}");
     assert!(!text.contains("This is a failover"), "what comes isn't told before it does: {text}");
 }
 
@@ -108,9 +108,10 @@ fn verdict_is_hidden_during_playback() {
 #[ignore = "slow"]
 fn every_step_with_playback_shows_text() {
     for name in FORMER_TALKS {
-        for beat in talk(name).steps {
-            let plays = beat.until.is_some_and(|until| until > beat.at);
-            let says = beat.poll.is_some() || !beat.meanwhile.is_empty();
+        for beat in talk(name).slides {
+            let excerpt = beat.figure.excerpt().expect("version 1 has no casts");
+            let plays = excerpt.end() > excerpt.at;
+            let says = beat.poll.is_some() || !excerpt.meanwhile.is_empty();
             assert!(!plays || says, "{name}: {}", beat.name);
         }
     }
@@ -201,12 +202,12 @@ fn vote_counts_are_hidden_until_the_second_vote() {
 #[ignore = "slow"]
 fn rehearsal_reports_problems_in_a_talk() {
     let mut talk = talk("silence");
-    talk.steps.truncate(2);
-    talk.steps[0].notes.clear();
-    talk.steps[0].verdict = "2 LEADERS".to_owned();
-    let question = talk.steps[1].poll.as_mut().unwrap();
+    talk.slides.truncate(2);
+    talk.slides[0].notes.clear();
+    talk.slides[0].headline = "2 LEADERS".to_owned();
+    let question = talk.slides[1].poll.as_mut().unwrap();
     question.answers[1] = Answer::Right("so ".repeat(80), String::new());
-    talk.steps[1].caption = "After 777 ms nobody knows.".to_owned();
+    talk.slides[1].caption = "After 777 ms nobody knows.".to_owned();
     let (_, surprises) = rehearse(&talk, 1);
     for what in [
         "calm: the headline is HEALTHY",
@@ -259,20 +260,21 @@ fn submission() -> Replay {
 #[ignore = "slow"]
 fn replays_and_lessons_convert_to_talks() {
     let replay = submission();
-    let talk = from_replay_or_lesson::of_run(&replay).unwrap();
+    let talk = talks::of_run(&replay).unwrap();
     let last = talk.stops().next_back().unwrap();
     assert_eq!((last.step_index, last.phase), (1, Phase::StepEnd));
     assert_eq!(talk.simulate_to(last, None).digest(), replay.digest.0);
     for (name, _) in LESSONS {
-        let talk = from_replay_or_lesson::of_lesson(&crate::common::former_lesson(name));
-        assert!(talk.steps.iter().all(|beat| beat.poll.is_some()), "{name} asks");
+        let talk = talks::of_lesson(&lessons::LessonFile::Exercise(Box::new(
+            crate::common::former_lesson(name),
+        )));
+        assert!(talk.slides.iter().all(|beat| beat.poll.is_some()), "{name} asks");
         if let Some(last) = talk.stops().next_back() {
             assert_eq!(talk.simulate_to(last, None).clock(), talk.time_at(last), "{name}");
         }
     }
-    let lesson =
-        from_replay_or_lesson::of_lesson(&lessons::find("fault-error-failure").unwrap().unwrap());
-    assert!(!lesson.steps.is_empty());
+    let lesson = talks::of_lesson(&lessons::find("fault-error-failure").unwrap().unwrap());
+    assert!(!lesson.slides.is_empty());
     assert_eq!(give(&lesson, KeyTiming::Hurried, |_, _| {}).len(), lesson.stops().count());
 }
 
@@ -329,7 +331,7 @@ fn killed_talk_resumes_at_the_same_step() {
         || Pty::start(PROGRAM, &["present", &former_talk_file("silence")], &environment, (100, 30));
     let mut pty = open();
     for (number, stop) in talk.stops().enumerate() {
-        let beat = &talk.steps[stop.step_index];
+        let beat = &talk.slides[stop.step_index];
         if number > 0 {
             // If simulated time passes during this step, a second press skips the playback. Both
             // are sent at once, so that the playback cannot end between them.
@@ -349,7 +351,7 @@ fn killed_talk_resumes_at_the_same_step() {
             assert!(notes.contains(&format!(
                 "step {} of {}",
                 stop.step_index + 1,
-                talk.steps.len()
+                talk.slides.len()
             )));
             pty.signal("KILL");
             pty.exit_code();

@@ -165,7 +165,7 @@ fn the_question_sheet_has_room_terms_and_sources_but_no_answers() {
         let sheet = ends(&["handout", name, "--questions"], 0);
         assert!(sheet.contains("# Terms") && sheet.contains("# Sources"), "{sheet}");
         assert!(talk.discussion.iter().all(|question| sheet.contains(question)), "{sheet}");
-        for question in talk.steps.iter().filter_map(|beat| beat.poll.as_ref()) {
+        for question in talk.slides.iter().filter_map(|beat| beat.poll.as_ref()) {
             assert_eq!(sheet.matches(&question.question).count(), 1, "{sheet}");
             assert!(question.answers.iter().all(|it| !sheet.contains(it.why())), "{sheet}");
         }

@@ -114,7 +114,10 @@ fn stored_progress_loads_and_lessons_resume() {
         for (name, kept) in progress.lessons {
             let text = own.iter().find(|it| it.0 == name).map(|it| it.1.clone());
             let text = text.unwrap_or_else(|| crate::common::former_text(&name));
-            let lesson = read_lesson(&name, &text).expect("it is a lesson");
+            let lesson = read_lesson(&name, &text)
+                .expect("it is a lesson")
+                .into_exercise()
+                .expect("it is an exercise");
             let left = kept.resume_point.as_ref().map_or(0, |place| place.starts.len() - 1);
             let (tutor, run) = Tutor::resume(lesson, kept.clone());
             // A built-in lesson may resume a few steps away from the saved step, because those
@@ -156,10 +159,10 @@ fn scenarios_and_lessons_of_the_first_release_are_read() {
 #[test]
 fn a_keymap_of_the_first_release_is_read() {
     let mut keymap = Keymap::default();
-    keymap.change("keys.ron", include_str!("../../stored/keys.ron")).expect("it is a keymap");
+    assert_eq!(keymap.take("keys.ron", include_str!("../../stored/keys.ron")), []);
     let asks = |code| keymap.lab_command(&KeyEvent::new(code, KeyModifiers::NONE));
     assert_eq!(asks(KeyCode::F(1)), Some(faultlab::tui::input::command::Command::Class('1')));
-    assert_eq!(asks(KeyCode::Char('y')), Some(Command::Why));
+    assert_eq!(asks(KeyCode::Char('y')), Some(faultlab::tui::input::command::Command::Why));
     assert_eq!(asks(KeyCode::Char('1')), None);
 }
 

@@ -106,7 +106,7 @@ fn its_lessons_draw_all_that_they_point_at() {
     assert_eq!(names.len(), 14);
     for name in share(names) {
         let text = stored::read(&format!("3807767d/lessons/{name}"));
-        for it in faultlab::tui::app::lint_lesson(&name, &text).1 {
+        for it in faultlab::tui::app::layout_warnings(&name, &text) {
             assert!(!it.message.contains("the screen") && !it.message.contains("no room"), "{it}");
         }
     }

@@ -97,7 +97,7 @@ fn its_talk_state_keeps_the_position_and_both_votes() {
     let source = stored::read(&format!("50805874/talks/{}.ron", saved.talk));
     let talk = read_talk(&saved.talk, &source).unwrap_or_else(|report| panic!("{report}"));
     let position = saved.stop(&talk).expect("the talk has the step");
-    assert_eq!(talk.steps[position.step_index].name, "recovered");
+    assert_eq!(talk.slides[position.step_index].name, "recovered");
     assert!(matches!(position.phase, Phase::StepEnd));
     assert_eq!(saved.votes["people"].first, [4, 7, 3]);
     assert_eq!(saved.votes["people"].second, [1, 9, 4]);
@@ -134,7 +134,11 @@ fn its_half_finished_lesson_task_and_exam_resume() {
     lesson.toast = None;
     assert_ne!(text(&mut lesson, 80, 24), text(&mut fresh, 80, 24));
 
-    let task = lessons::find("imitate-a-crash").expect("it is built in").expect("it is valid");
+    let task = lessons::find("imitate-a-crash")
+        .expect("it is built in")
+        .expect("it is valid")
+        .into_exercise()
+        .expect("it is an exercise");
     let (tutor, _) = Tutor::resume(task, progress("imitate-a-crash").expect("it is stored"));
     assert_eq!(tutor.step_index(), 1);
 

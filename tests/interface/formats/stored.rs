@@ -90,7 +90,11 @@ pub fn assert_lesson_resumes(name: &str, kept: LoadProgress) {
 }
 
 pub fn assert_exam_resumes_at(step: usize, kept: LoadProgress) {
-    let exam = lessons::find("exam").expect("it is built in").expect("it is valid");
+    let exam = lessons::find("exam")
+        .expect("it is built in")
+        .expect("it is valid")
+        .into_exercise()
+        .expect("it is an exercise");
     assert_eq!(Tutor::resume(exam, kept("exam").expect("it is stored")).0.step_index(), step);
     assert!(open_lesson("exam", kept).toast.is_none());
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use faultlab::lab::{Replay, Session, read_scenario};
 use faultlab::sim::Instant;
-use faultlab::talks::from_replay_or_lesson;
+use faultlab::talks;
 use faultlab::tui::{Options, Start, State};
 
 use super::stored;
@@ -66,10 +66,10 @@ fn every_stored_replay_keeps_its_actions_and_says_if_it_differs() {
             mistakes.push(format!("{name} (differs: {differs})"));
         }
 
-        let talk = from_replay_or_lesson::of_run(&replay).expect(&name);
+        let talk = talks::of_run(&replay).expect(&name);
         let says_so = talk.replay_notes.iter().any(|note| note.contains("corrected bug"));
         assert_eq!(says_so, differs, "{name}");
-        assert!(!talk.steps.is_empty(), "{name}");
+        assert!(!talk.slides.is_empty(), "{name}");
     }
     assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
 }

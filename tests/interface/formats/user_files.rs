@@ -73,7 +73,7 @@ fn a_keymap_is_read_in_any_encoding() {
     for bytes in [text.as_bytes().to_vec(), utf16(text), utf16("// nothing yet")] {
         fs::write(&path, bytes).expect("written");
         let read = faultlab::files::read(&path, 1_000).expect("it is text");
-        assert_eq!(Keymap::default().change("keys.ron", &read), Ok(()));
+        assert_eq!(Keymap::default().take("keys.ron", &read), []);
     }
 }
 

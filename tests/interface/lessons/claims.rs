@@ -24,7 +24,7 @@ fn errors(text: &str) -> String {
 #[track_caller]
 fn only_warnings(text: &str) -> String {
     assert_eq!(errors(text), "");
-    let all = faultlab::tui::app::lint_lesson("mine.ron", text).1.into_iter();
+    let all = faultlab::tui::app::layout_warnings("mine.ron", text).into_iter();
     all.map(|it| format!("{}; expected {}\n", it.message, it.expected)).collect::<Vec<_>>().concat()
 }
 

@@ -16,7 +16,10 @@ const SMALL: &str = include_str!("../../lessons/small.ron");
 const N1: Address = Address::Node(1);
 
 fn silent() -> Lesson {
-    read_lesson("silent.ron", SILENT).expect("it is a lesson")
+    read_lesson("silent.ron", SILENT)
+        .expect("it is a lesson")
+        .into_exercise()
+        .expect("it is an exercise")
 }
 
 /// Advances to the named step, using the correct answers and the first solution of each task.
@@ -180,9 +183,12 @@ fn multi_run_lesson_resumes_at_the_same_step() {
 #[test]
 #[ignore = "slow"]
 fn lessons_with_a_guiding_question_pass_the_style_check() {
-    let start = ("start.ron", faultlab::lessons::START);
-    for (name, text) in LESSONS.iter().copied().chain([start, ("silent.ron", SILENT)]) {
-        let lesson = read_lesson(name, text).expect("it is a lesson");
+    let exercises = &LESSONS[faultlab::lessons::COURSE..];
+    for (name, text) in exercises.iter().copied().chain([("silent.ron", SILENT)]) {
+        let lesson = read_lesson(name, text)
+            .expect("it is a lesson")
+            .into_exercise()
+            .expect("it is an exercise");
         let advice = text_style::advice(name, text);
         let advice: Vec<String> = advice.iter().map(ToString::to_string).collect();
         assert!(lesson.question.is_none() || advice.is_empty(), "{}", advice.join("\n\n"));

@@ -22,7 +22,7 @@ fn with_step(step: &str) -> String {
 
 fn errors_with(step: &str) -> Vec<String> {
     let text = with_step(step);
-    let errors = [lint("mine.ron", &text), app::lint_lesson("mine.ron", &text).0].concat();
+    let errors = lint("mine.ron", &text);
     errors.iter().map(|report| report.message.to_string()).collect()
 }
 
@@ -92,8 +92,7 @@ fn the_linter_only_warns_of_steps_that_do_not_fit_the_screen() {
             "is clipped",
         ),
     ] {
-        let (errors, warnings) = app::lint_lesson("mine.ron", &with_step(&step));
-        assert_eq!(errors, []);
+        let warnings = app::layout_warnings("mine.ron", &with_step(&step));
         assert!(warnings.iter().any(|it| it.message.contains(error)), "{error}: {warnings:?}");
     }
 }
@@ -102,8 +101,8 @@ fn the_linter_only_warns_of_steps_that_do_not_fit_the_screen() {
 #[ignore = "slow"]
 fn findings_about_a_version_1_lesson_are_only_warnings() {
     let text = SMALL.replace("Let it begin.", &format!("Watch n4. {}", "x".repeat(3_000)));
-    let (errors, warnings) = app::lint_lesson("old.ron", &text);
-    assert!(lint("old.ron", &text).is_empty() && errors.is_empty());
+    let warnings = app::layout_warnings("old.ron", &text);
+    assert!(lint("old.ron", &text).is_empty());
     assert_eq!(warnings.len(), 1);
     let advice = faultlab::lessons::lint::text_style::advice("old.ron", &text);
     assert!(advice.iter().any(|report| report.message.contains("no `n4`")), "{advice:?}");
@@ -211,9 +210,10 @@ fn every_term_of_the_former_course_is_still_introduced() {
         Some(LessonStep::End(end)) => end.terms.clone(),
         _ => Vec::new(),
     };
-    let current =
-        |(name, text): &(&str, &str)| terms(read_lesson(name, text).expect("it is valid"));
-    // The last page of a version 3 lesson lists the terms that its beats put in bold.
+    let current = |(name, text): &(&str, &str)| match read_lesson(name, text) {
+        Ok(faultlab::lessons::LessonFile::Lesson(lesson)) => lesson.glossary_terms(),
+        _ => panic!("{name} is a lesson"),
+    };
     let taught: BTreeSet<_> = LESSONS[..COURSE].iter().flat_map(current).collect();
     let former: BTreeSet<_> =
         LESSONS[..COURSE].iter().flat_map(|it| terms(built_in(it.0))).collect();

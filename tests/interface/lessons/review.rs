@@ -7,7 +7,7 @@ use crossterm::event::KeyCode;
 use faultlab::lab::Session;
 use faultlab::lab::trace_queries::received_messages;
 use faultlab::lessons::progress::Answer;
-use faultlab::lessons::{Input, LessonProgress, Tutor, find};
+use faultlab::lessons::{Input, LessonProgress, Tutor};
 use faultlab::sim::{Address, Instant, Span};
 use faultlab::tui::State;
 use faultlab::tui::screen_context::startup_options::{Options, Start};
@@ -112,7 +112,6 @@ fn local_view_shows_silence_instead_of_a_crash() {
 
 #[test]
 fn local_knowledge_is_empty_before_any_message() {
-    let lesson = find(FIRST).expect("it is listed").expect("it is a lesson");
-    let run = Session::new(lesson.scenario().clone(), 1);
+    let run = Session::new(faultlab::tui::screen_context::startup_options::first_run(), 1);
     assert!(received_messages::latest_messages(&run, &[Address::Node(1)]).is_empty());
 }

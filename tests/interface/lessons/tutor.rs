@@ -26,11 +26,17 @@ use crate::share::share;
 const SMALL: &str = include_str!("../../lessons/small.ron");
 
 fn small() -> Lesson {
-    read_lesson("small.ron", SMALL).expect("it is a lesson")
+    read_lesson("small.ron", SMALL)
+        .expect("it is a lesson")
+        .into_exercise()
+        .expect("it is an exercise")
 }
 
 fn first() -> Lesson {
-    read_lesson("first", include_str!("../../lessons/first.ron")).expect("it is a lesson")
+    read_lesson("first", include_str!("../../lessons/first.ron"))
+        .expect("it is a lesson")
+        .into_exercise()
+        .expect("it is an exercise")
 }
 
 /// Advances to the named step, using the correct answers and the first solution of each task.
@@ -106,8 +112,11 @@ fn every_lesson_file_is_registered() {
 #[test]
 #[ignore = "slow"]
 fn every_path_through_a_lesson_completes_and_fills_all_placeholders() {
-    for (name, text) in LESSONS {
-        let lesson = read_lesson(name, text).expect("it is a lesson");
+    for (name, text) in &LESSONS[faultlab::lessons::COURSE..] {
+        let lesson = read_lesson(name, text)
+            .expect("it is a lesson")
+            .into_exercise()
+            .expect("it is an exercise");
         for choices in share(every_way(&lesson)) {
             let transcript = play(&lesson, choices);
             assert!(transcript.is_finished, "{name} {choices:?}: {:?}", transcript.problems);

@@ -56,7 +56,8 @@ fn the_lab_shows_the_violation_and_seeks_back_to_before_it() {
 #[test]
 fn a_restart_keeps_the_protocol_and_sharing_is_refused() {
     let mut state = opened();
-    assert!(Command::Share.unavailable(&state).is_some());
+    faultlab::tui::app::perform(&mut state, Command::Share);
+    assert!(state.overlay.is_none() && state.toast.is_some(), "it cannot be shared");
     app::perform(&mut state, Command::Again);
     let mut again = state.lab.as_ref().expect("a run is open").session.clone();
     assert_eq!(again.position().steps, 0);

@@ -75,8 +75,9 @@ fn run_name(state: &State) -> &str {
         draw::draw(state, area, &mut buffer);
         let title: String =
             buffer.content[..80].iter().map(ratatui::buffer::Cell::symbol).collect();
-        let is_open =
-            |it: &&(&str, &str)| title.contains(&read_lesson(it.0, it.1).expect("valid").title);
+        let is_open = |it: &&(&str, &str)| {
+            title.contains(&read_lesson(it.0, it.1).expect("valid").title().to_owned())
+        };
         return LESSONS[..COURSE].iter().find(is_open).expect("a run or a lesson is open").0;
     };
     &lab.name
@@ -149,7 +150,7 @@ fn each_exercise_is_listed_with_the_one_lesson_that_offers_it() {
         press(&mut state, "down");
     }
     for (name, text) in &LESSONS[COURSE..LESSONS.len() - 2] {
-        let title = read_lesson(name, text).expect("it is valid").title;
+        let title = read_lesson(name, text).expect("it is valid").title().to_owned();
         let shown: Vec<usize> = (0..COURSE).filter(|it| pages[*it].contains(&title)).collect();
         let mut offering = (0..COURSE).filter(|it| LESSONS[*it].1.contains(&format!("\"{name}\"")));
         assert!(shown.len() == 1 && offering.all(|it| it == shown[0]), "{name}");

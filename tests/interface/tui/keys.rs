@@ -250,7 +250,8 @@ fn the_sample_keymap_in_the_manual_displaces_no_default() {
     let sample = page.lines().find(|line| line.starts_with("{ \"run\"")).expect("a sample");
     let mut keymap = Keymap::default();
     assert_eq!(keymap.take("keys.ron", sample), []);
-    let added = keymap.keys(Command::Run).pop().expect("it has keys");
+    let keys_of_run = sample.split(']').next().expect("a list of keys");
+    let added = keys_of_run.rsplit('"').nth(1).expect("it has keys");
     let defaults = include_str!("../../../assets/keys.ron");
     assert!(!defaults.contains(&format!("\"{added}\"")), "`{added}` has an action by default");
 }

@@ -364,7 +364,7 @@ fn control_h_is_backspace_unless_it_is_bound() {
     let mut state = open("", "");
     let home = play(&mut state, "");
     assert_eq!(play(&mut state, "T ctrl-h"), home);
-    state.keymap.change("keys.ron", r#"{ "help": ["ctrl-h"] }"#).expect("it is free");
+    assert_eq!(state.keymap.take("keys.ron", r#"{ "help": ["ctrl-h"] }"#), []);
     assert!(play(&mut state, "ctrl-h").contains("Help and keys"));
 }
 

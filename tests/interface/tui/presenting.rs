@@ -50,7 +50,7 @@ fn remote_buttons_blank_the_screen_and_never_leave_the_talk() {
     for name in FORMER_TALKS {
         let mut state = open(name, TalkPosition::TITLE, "");
         for stop in former_talk(name).stops().take(4) {
-            controllers::navigate_talk::stand(&mut state, stop);
+            controllers::navigate_talk::jump_to(&mut state, stop);
             let before = screen(&mut state);
             for (blanks, restores) in [(".", "."), ("b", "b"), (".", "esc"), ("b", "right")] {
                 press(&mut state, blanks);
@@ -185,8 +185,8 @@ fn answers_and_explanations_are_whole_on_a_small_screen() {
         let talk = former_talk(name);
         let mut state = open(name, TalkPosition::TITLE, "");
         for stop in talk.stops().filter(|stop| stop.phase == Phase::StepEnd) {
-            let Some(question) = &talk.steps[stop.step_index].poll else { continue };
-            controllers::navigate_talk::stand(&mut state, stop);
+            let Some(question) = &talk.slides[stop.step_index].poll else { continue };
+            controllers::navigate_talk::jump_to(&mut state, stop);
             let shown = screen(&mut state).split_whitespace().collect::<Vec<_>>().join(" ");
             for answer in &question.answers {
                 assert!(shown.contains(answer.text()) && shown.contains(answer.why()), "{shown}");
@@ -205,7 +205,7 @@ fn talk_keys_can_be_rebound() {
     press(&mut state, "space enter pageup x");
     assert_eq!((show(&state).stop, show(&state).is_blank), (QUESTION, true));
     let twice = r#"{ "talk-next": ["n"], "talk-blank": ["n"] }"#;
-    let error = Keymap::default().change("keys.ron", twice).unwrap_err();
+    let error = Keymap::default().take("keys.ron", twice).remove(0);
     assert_eq!(error.message, "the key `n` is bound to `talk-next` and to `talk-blank`");
 }
 

@@ -34,6 +34,7 @@ fn scenario(nodes: u16, title: &str) -> Scenario {
         mechanisms: vec![Mechanism::Retry, Mechanism::Idempotency],
         monitors: Vec::new(),
         switches: Vec::new(),
+        script: Vec::new(),
         retired_switches: Vec::new(),
         faults: Vec::new(),
         expect: Vec::new(),

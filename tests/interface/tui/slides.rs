@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use crate::share::share;
 use faultlab::lab::Replay;
 use faultlab::talks::{self, Phase, TALKS, TalkPosition, read_talk};
-use faultlab::tui::app::controllers::navigate_talk::stand;
+use faultlab::tui::app::controllers::navigate_talk::jump_to;
 use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, rehearse, surprises};
 use faultlab::tui::input::keymap::parse;
 use faultlab::tui::screen_context::builtin_content;
@@ -60,9 +60,9 @@ fn builtin_slides_are_short_true_and_whole() {
         assert!(counts[counts.len() / 2] <= 80, "{name}: {counts:?}");
         let mut state = open(&format!("talk/{name}"));
         for stop in talk.stops() {
-            stand(&mut state, stop);
+            jump_to(&mut state, stop);
             let small = text(&mut state, 80, 24);
-            let answers = talk.steps[stop.step_index]
+            let answers = talk.slides[stop.step_index]
                 .poll
                 .iter()
                 .flat_map(|it| &it.answers)
@@ -146,7 +146,7 @@ fn every_textbook_moment_is_presented_with_all_its_captions() {
         let mut state = open(&format!("talk/{}", path.file_stem().unwrap().display()));
         let talk = state.presenter.as_ref().unwrap().talk.clone();
         assert_eq!(rehearse(&talk, 1).1, [""; 0], "{}", talk.title);
-        let said: String = talk.steps.iter().map(|it| it.caption.as_str()).collect();
+        let said: String = talk.slides.iter().map(|it| it.caption.as_str()).collect();
         for line in std::fs::read_to_string(path).unwrap().lines().filter(|it| !it.contains("\"//"))
         {
             let caption =
@@ -154,7 +154,7 @@ fn every_textbook_moment_is_presented_with_all_its_captions() {
             assert!(said.contains(caption), "{}: {caption}", talk.title);
         }
         for stop in talk.stops().skip(1) {
-            stand(&mut state, stop);
+            jump_to(&mut state, stop);
             assert!(!text(&mut state, 80, 24).contains('…'), "{}", text(&mut state, 80, 24));
         }
     }
@@ -166,7 +166,7 @@ fn every_lesson_is_presented_with_its_pictures() {
     for (name, _) in share(&faultlab::lessons::LESSONS[..faultlab::lessons::COURSE]) {
         let talk = open(&format!("talk/{name}")).presenter.unwrap().talk;
         assert_eq!(surprises(&talk, &[]), [""; 0], "{name}");
-        assert!(talk.steps.iter().filter(|it| it.poll.is_some()).count() >= 3, "{name}");
+        assert!(talk.slides.iter().filter(|it| it.poll.is_some()).count() >= 3, "{name}");
     }
 }
 
@@ -214,7 +214,7 @@ fn the_lab_shows_a_homework_and_whether_it_is_solved() {
 /// Returns the colour of the first large letter.
 fn headline_colour(link: &str, slide: usize) -> ratatui::style::Color {
     let mut state = open(link);
-    stand(&mut state, TalkPosition::step_end(slide - 1));
+    jump_to(&mut state, TalkPosition::step_end(slide - 1));
     let mut buffer = Buffer::empty(Rect::new(0, 0, 100, 30));
     app::draw::draw(&state, buffer.area, &mut buffer);
     buffer.content.iter().find(|it| it.symbol() == "█").unwrap().fg
@@ -242,7 +242,7 @@ fn a_headline_has_the_colour_of_its_stage() {
 fn a_question_keeps_the_picture_and_a_new_run_is_announced() {
     let mut state = open("talk/blocking");
     let mut shown = |stop| {
-        stand(&mut state, stop);
+        jump_to(&mut state, stop);
         text(&mut state, 100, 30).lines().map(str::to_owned).collect::<Vec<_>>()
     };
     let (before, asking) = (shown(TalkPosition::step_end(1)), shown(TalkPosition::step_start(2)));
@@ -266,7 +266,7 @@ fn each_talk_ends_on_a_picture_and_its_homework() {
     ] {
         let mut state = open(&format!("talk/{name}"));
         let talk = state.presenter.as_ref().unwrap().talk.clone();
-        stand(&mut state, talk.stops().next_back().unwrap());
+        jump_to(&mut state, talk.stops().next_back().unwrap());
         let shown = words(&mut state);
         assert!(shown.contains(drawn), "{shown}");
         let smallest = text(&mut state, 80, 24).split_whitespace().collect::<Vec<_>>().join(" ");
@@ -296,7 +296,7 @@ fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
         let seen = words(&mut state);
         (0..60).for_each(|_| press(&mut state, "."));
         press(&mut state, "1 s pagedown");
-        stand(&mut state, TalkPosition::step_end(0));
+        jump_to(&mut state, TalkPosition::step_end(0));
         let slide = text(&mut state, 140, 44);
         assert!(seen.contains("write A") && slide.contains("write A"), "{slide}");
         let count = |label| slide.matches(label).count();
@@ -312,7 +312,7 @@ fn the_chart_of_the_facebook_talk_is_at_zero_where_its_headline_says_so() {
     let mut state = open("talk/facebook-2021");
     for (slide, is_down) in [(0, [false; 2]), (2, [false, true]), (4, [true; 2]), (10, [false; 2])]
     {
-        stand(&mut state, TalkPosition::step_end(slide));
+        jump_to(&mut state, TalkPosition::step_end(slide));
         for (width, height) in [(100, 30), (120, 36), (200, 60)] {
             let screen = text(&mut state, width, height);
             let floors = screen.lines().filter(|it| it.contains(" 0%┤"));

@@ -1,13 +1,13 @@
 //! The speaker notes for the current position of the running talk.
 //!
 //! A talk pauses on its title slide (`Phase::Title`), and at the start and the end of each step
-//! (`Phase::StepStart` and `Phase::StepEnd`). The steps are in `Talk::steps`.
+//! (`Phase::StepStart` and `Phase::StepEnd`). The steps are in `Talk::slides`.
 //!
 //! The notes have these sections, from top to bottom:
 //!
 //! - the elapsed time, compared with the plan;
 //! - the author's notes on the step;
-//! - `ASK`: the step's question for the audience (`TalkStep::poll`), with its answers;
+//! - `ASK`: the step's question for the audience (`Slide::poll`), with its answers;
 //! - `THEN` before the step plays, or `SHOWN` after: its verdict (`shows`) and caption (`says`);
 //! - `NEXT`: what the next key press shows.
 
@@ -15,7 +15,7 @@ use crate::cli::commands::present::{self, minutes};
 use crate::cli::{Result, talk_state};
 use crate::sim::Span;
 use crate::talks::audience_votes::answer_letter;
-use crate::talks::{Phase, Question, SavedTalk, Talk, TalkPosition, TalkStep, Votes};
+use crate::talks::{Phase, Question, SavedTalk, Slide, Talk, TalkPosition, Votes};
 use crate::tui::widgets::paragraphs::wrapped;
 
 /// Width of the margin that holds labels such as `NEXT`.
@@ -56,8 +56,8 @@ impl Notes {
         self.position().phase == Phase::Title
     }
 
-    fn current_step(&self) -> &TalkStep {
-        &self.talk.steps[self.step_index()]
+    fn current_step(&self) -> &Slide {
+        &self.talk.slides[self.step_index()]
     }
 
     fn step_index(&self) -> usize {
@@ -92,7 +92,7 @@ impl Notes {
             let label = if self.is_at_step_start() { "THEN" } else { "SHOWN" };
             sections.push(labelled_rows(
                 label,
-                &join_with_colon(&step.verdict, &step.caption),
+                &join_with_colon(&step.headline, &step.caption),
                 width,
             ));
         }
@@ -124,10 +124,10 @@ impl Notes {
         let elapsed = Span::secs(talk_state::unix_seconds().saturating_sub(self.state.began));
         let time = format!("{} of {}", minutes(elapsed), minutes(talk.duration()));
         let talk_line =
-            format!("{}   {time}   step {} of {}", talk.title, index + 1, talk.steps.len());
+            format!("{}   {time}   step {} of {}", talk.title, index + 1, talk.slides.len());
 
         let step = self.current_step();
-        let planned_start = Span(talk.steps[..index].iter().map(|step| step.duration.0).sum());
+        let planned_start = Span(talk.slides[..index].iter().map(|step| step.duration.0).sum());
         let planned_end = planned_start + step.duration;
         let plan = format!("planned {} to {}", minutes(planned_start), minutes(planned_end));
         let delay = Span(elapsed.0.saturating_sub(planned_end.0));
@@ -141,14 +141,14 @@ impl Notes {
         let Some(next) = self.talk.after(self.position()) else {
             return "end of the talk".to_owned();
         };
-        let step = &self.talk.steps[next.step_index];
+        let step = &self.talk.slides[next.step_index];
         match (&step.poll, next.phase) {
             // The next pause either asks a step's question, or ends a step that has asked one.
             (Some(question), Phase::StepStart) => join_with_colon(&step.name, &question.question),
             (Some(_), _) => "the run continues and shows the answer".to_owned(),
             // A step without a question is described by its caption, and its verdict if it has one.
-            _ if step.verdict.is_empty() => join_with_colon(&step.name, &step.caption),
-            _ => join_with_colon(&format!("{} ({})", step.name, step.verdict), &step.caption),
+            _ if step.headline.is_empty() => join_with_colon(&step.name, &step.caption),
+            _ => join_with_colon(&format!("{} ({})", step.name, step.headline), &step.caption),
         }
     }
 }

@@ -153,7 +153,10 @@ struct Decision {
 fn decisions(learner: u64, finished: u32) -> Vec<Decision> {
     let mut kept = LessonProgress { finished, ..LessonProgress::default() };
     kept.add_salt(learner);
-    let (mut tutor, mut run) = Tutor::begin(find(EXAM).expect("listed").expect("valid"), kept);
+    let (mut tutor, mut run) = Tutor::begin(
+        find(EXAM).expect("listed").expect("valid").into_exercise().expect("it is an exercise"),
+        kept,
+    );
     let (mut state, mut all) = (begin(EXAM), Vec::new());
     while !tutor.is_over() {
         if let Some(asked) = tutor.current_step().question() {
@@ -201,7 +204,8 @@ fn the_words_of_one_sitting_do_not_pass_the_next_and_name_no_cause() {
 
 #[test]
 fn the_exam_shows_the_values_that_a_byzantine_leader_sent_but_not_the_fault() {
-    let mut exam = find(EXAM).expect("listed").expect("valid");
+    let mut exam =
+        find(EXAM).expect("listed").expect("valid").into_exercise().expect("it is an exercise");
     exam.steps.retain(|it| it.name() == "design-lies");
     let (tutor, run) = Tutor::begin(exam, LessonProgress::default());
     let (mut state, mut lab) = (begin(EXAM), Lab::new(run, EXAM.to_owned()));

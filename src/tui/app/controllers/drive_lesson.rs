@@ -18,7 +18,7 @@ use crate::lab::Session;
 use crate::lessons::course::CourseLesson;
 use crate::lessons::course::player::Player;
 use crate::lessons::setback::Setback;
-use crate::lessons::{Input, Lesson, LessonProgress, Practice, Tutor};
+use crate::lessons::{Input, Lesson, LessonFile, LessonProgress, Practice, Tutor};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::background::Background;
 use crate::tui::course::LessonScreen;
@@ -65,9 +65,9 @@ pub(super) fn resume(state: &mut State, name: &str) {
         }
     };
 
-    match lesson.course_lesson() {
-        Some(course_lesson) => resume_course_lesson(state, name, course_lesson, file_error),
-        None => resume_exercise(state, name, lesson, file_error),
+    match lesson {
+        LessonFile::Lesson(lesson) => resume_course_lesson(state, name, lesson, file_error),
+        LessonFile::Exercise(exercise) => resume_exercise(state, name, *exercise, file_error),
     }
 }
 
@@ -393,12 +393,12 @@ pub(crate) fn reload(state: &mut State) {
 fn reload_course_lesson(state: &mut State) {
     let Some(screen) = state.app.top_as::<LessonScreen>() else { return };
     let Some(file) = load_user_lessons::find(state, &screen.name) else { return };
-    let revised_lesson = file.lesson.as_ref().and_then(Lesson::course_lesson);
+    let revised_lesson = file.lesson.clone();
     let file_error = file.error.clone();
 
     let Some(screen) = state.app.top_as_mut::<LessonScreen>() else { return };
     screen.file_error = file_error;
-    if let Some(lesson) = revised_lesson {
+    if let Some(LessonFile::Lesson(lesson)) = revised_lesson {
         let requests = screen.revise(lesson);
         state.handle_requests(requests);
     }
@@ -411,10 +411,10 @@ fn reload_exercise(state: &mut State) {
     let Some(file) = user_lessons.iter().find(|file| file.name() == exercise.name) else { return };
 
     exercise.file_error.clone_from(&file.error);
-    if let Some(lesson) = &file.lesson
-        && lesson != exercise.tutor().lesson()
+    if let Some(LessonFile::Exercise(revised)) = &file.lesson
+        && **revised != *exercise.tutor().lesson()
     {
-        lab.reload_lesson(lesson.clone());
+        lab.reload_lesson((**revised).clone());
         save_progress(state);
     } else {
         lab.refresh();

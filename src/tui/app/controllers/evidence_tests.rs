@@ -63,7 +63,10 @@ fn every_decision_can_be_solved_from_its_screen() {
     for (learner, finished) in (0..6).flat_map(|it| [(7 * it, 0), (7 * it, 1)]) {
         let mut kept = LessonProgress { finished, ..LessonProgress::default() };
         kept.add_salt(learner);
-        let (mut tutor, mut run) = Tutor::begin(find(EXAM).expect("listed").expect("valid"), kept);
+        let (mut tutor, mut run) = Tutor::begin(
+            find(EXAM).expect("listed").expect("valid").into_exercise().expect("it is an exercise"),
+            kept,
+        );
         while !tutor.is_over() {
             if let Some(asked) = tutor.current_step().question() {
                 let mut lab = Lab::new(run.clone(), EXAM.to_owned());

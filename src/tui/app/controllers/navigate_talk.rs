@@ -148,23 +148,18 @@ fn replay_step(state: &mut State) {
     if is_on_script(state) { play(state, stop) } else { jump_to(state, stop) }
 }
 
-/// Shows a position in the talk at once, without playing the events that lead there.
-pub fn stand(state: &mut State, stop: TalkPosition) {
-    jump_to(state, stop);
-}
-
 /// Shows the run as it is at `stop`, without playing the events that lead there.
-pub(crate) fn jump_to(state: &mut State, stop: TalkPosition) {
+pub fn jump_to(state: &mut State, stop: TalkPosition) {
     let meter = state.app.meter();
     let Some(presenter) = state.presenter.as_deref_mut() else { return };
 
-    if let Some(deck) = &mut presenter.deck {
+    if let Some(player) = presenter.cast_player(stop) {
         // Simulate up to the slide. This fails if the user cancels the wait.
-        let is_reached = deck.reach(stop, &meter);
+        let is_reached = player.reach(stop, &meter);
         if !is_reached {
             // A talk that has shown no slide yet has none to stay on, so it closes.
             if presenter.slide.is_none() {
-                state.presenter.take();
+                state.presenter = None;
             }
             return state.show_toast("Stopped.");
         }
@@ -178,7 +173,7 @@ pub(crate) fn jump_to(state: &mut State, stop: TalkPosition) {
 /// Shows a position in the talk, and plays the events or the motion that lead there.
 fn play(state: &mut State, stop: TalkPosition) {
     let Some(presenter) = state.presenter.as_deref() else { return };
-    if presenter.has_slides() {
+    if presenter.talk.slides[stop.step_index].figure.is_cast() {
         start_slide(state, stop);
     } else {
         play_run(state, stop);
@@ -196,7 +191,7 @@ fn start_slide(state: &mut State, stop: TalkPosition) {
     }
 }
 
-/// Applies a step's commands and plays its run up to `stop`, in a talk without slides.
+/// Applies an excerpt's commands, and plays its run up to `stop`.
 fn play_run(state: &mut State, stop: TalkPosition) {
     let Some(presenter) = state.presenter.as_deref_mut() else { return };
     let step_start = TalkPosition::step_start(stop.step_index);

@@ -13,14 +13,14 @@ use crate::tui::talk::presenter::{Presenter, TalkMode};
 pub(super) fn begin_experiment(state: &mut State) {
     let Some(presenter) = state.presenter.as_deref_mut() else { return };
     presenter.mode = TalkMode::Experiment;
-    let has_slides = presenter.has_slides();
-    if has_slides {
+    let shows_cast = presenter.shows_cast();
+    if shows_cast {
         presenter.played_us = None;
     }
 
     // The talk plays the run only between two times. Lift that limit.
     if let Some(lab) = &mut state.lab {
-        if has_slides {
+        if shows_cast {
             // A slide's run often has its clock stopped, and then needs the keys of manual mode.
             lab.talk_bounds = None;
         } else if let Some(bounds) = lab.talk_bounds.as_mut() {
@@ -109,8 +109,8 @@ fn say_how_to_start_clock(state: &mut State) {
 pub(crate) fn take_over_run(state: &mut State, command: Command) {
     let is_for_slide = command.is_global()
         || matches!(command, Command::Back | Command::Open | Command::Talk(_) | Command::Page(_));
-    let has_slides = state.presenter.as_deref().is_some_and(Presenter::has_slides);
-    if is_for_slide || !has_slides || !is_uncovered(state) {
+    let shows_cast = state.presenter.as_deref().is_some_and(Presenter::shows_cast);
+    if is_for_slide || !shows_cast || !is_uncovered(state) {
         return;
     }
 

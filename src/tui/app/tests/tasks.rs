@@ -167,7 +167,11 @@ fn each_task_tells_its_run_before_the_result_replays_it_and_ends_on_the_explanat
 
 /// Asks the released tutor, which knows nothing of attempts, whether a command meets the goal.
 fn meets_goal(task: &str, command: RunCommand) -> bool {
-    let lesson = lessons::find(task).expect("it is built in").expect("it is valid");
+    let lesson = lessons::find(task)
+        .expect("it is built in")
+        .expect("it is valid")
+        .into_exercise()
+        .expect("it is an exercise");
     let (mut tutor, mut session) = Tutor::begin(lesson, LessonProgress::default());
     tutor.apply(&mut session, command).expect("the task is open");
     tutor.due().is_some()
@@ -303,7 +307,11 @@ fn the_task_on_two_phase_commit_opens_without_a_node_in_doubt() {
 fn every_built_in_exercise_with_a_goal_is_a_task() {
     let mut with_goal = BTreeSet::new();
     for (name, _) in &lessons::LESSONS[lessons::COURSE..] {
-        let lesson = lessons::find(name).expect("it is built in").expect("it is valid");
+        let lesson = lessons::find(name)
+            .expect("it is built in")
+            .expect("it is valid")
+            .into_exercise()
+            .expect("it is an exercise");
         if lesson.steps.iter().any(|step| matches!(step, LessonStep::Do(_))) {
             with_goal.insert(*name);
         }

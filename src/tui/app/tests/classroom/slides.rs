@@ -12,9 +12,9 @@ use crate::tui::screen_context::front::Front;
 
 fn on_slide(talk: &str, slide: &str) -> Lecturer {
     let mut lecturer = Lecturer::at(builtin_content::open_talk(talk).expect("it is built in"));
-    let beats = &lecturer.0.presenter.as_ref().expect("a talk").talk.steps;
+    let beats = &lecturer.0.presenter.as_ref().expect("a talk").talk.slides;
     let index = beats.iter().position(|beat| beat.name == slide).expect("such a slide");
-    navigate_talk::stand(&mut lecturer.0, TalkPosition::step_end(index));
+    navigate_talk::jump_to(&mut lecturer.0, TalkPosition::step_end(index));
     lecturer
 }
 
@@ -30,7 +30,7 @@ fn every_slide_opens_in_a_running_lab_and_one_key_returns() {
         let mut lecturer = Lecturer::at(builtin_content::open_talk(name).expect("it is built in"));
         let stops: Vec<_> = lecturer.0.presenter.as_ref().expect("a talk").talk.stops().collect();
         for stop in stops.into_iter().filter(|stop| stop.phase != Phase::Title) {
-            navigate_talk::stand(&mut lecturer.0, stop);
+            navigate_talk::jump_to(&mut lecturer.0, stop);
             let slide = lecturer.screen();
             let first = lecturer.session().clone();
             lecturer.press("F");

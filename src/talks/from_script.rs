@@ -4,51 +4,25 @@
 //! node. The run is divided into *segments*, one for each such action, and each segment becomes a
 //! slide. If the run violates a guarantee, a last slide says so.
 
-use super::{ChainStage, Deck, Slide, Source};
+use super::cast::{CastFigure, CastSource, ChainStage};
+use super::{Figure, Slide, Talk};
 use crate::lab::assessment::Assessment;
 use crate::lab::{Names, Scenario, Session};
 use crate::lessons::course::script::{ScriptRun, Segment, Subject};
-use crate::lessons::directive;
-use crate::lessons::format::ScenarioRef;
 use crate::oracles::display_names;
 use crate::sim::Span;
 use crate::sim::script::{Interception, Pattern, Sentence};
-use crate::talks::from_replay_or_lesson::{caption_step, empty_talk, single_run};
-use crate::talks::{Run, Talk, TalkStep};
 
 const SLIDE_TIME: Span = Span::secs(30);
 
-/// Makes a talk of a scenario's script. It has no steps if the script does nothing.
+/// Makes a talk of a scenario's script. It has no slides if the script does nothing.
 pub(crate) fn of_script(scenario: Scenario, seed: u64) -> Talk {
     let protocol = scenario.protocol.entry().display_name();
     let goal = format!("A run of {protocol}, one message at a time.");
-    let mut talk = empty_talk(scenario.title.clone(), goal);
+    let mut talk = Talk::new(scenario.title.clone(), goal);
 
-    for slide in deck(&scenario, seed).slides {
-        let step = caption_step(&slide.name, Span::ZERO, &slide.caption);
-        talk.steps.push(TalkStep { verdict: slide.headline, duration: SLIDE_TIME, ..step });
-    }
-    // An opening line that has only a caption cites the script's source.
-    if let Some(line) = scenario.script_lines().next()
-        && line.text.is_empty()
-    {
-        talk.sources.push(line.caption.to_owned());
-    }
-
-    // `Talk` has no field for slides. Put a marker (an empty directive) in the run's `with` field,
-    // which tells `Talk::deck` to rebuild them from the scenario's script.
-    let run = single_run(ScenarioRef::Inline(Box::new(scenario)), seed);
-    talk.runs.push(Run { with: Some(directive::encode("")), ..run });
-    talk
-}
-
-/// Plays the script, and builds its slides.
-pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
-    let run = Box::new(ScriptRun::new(scenario, seed));
-    let names = Names::of(scenario);
-    let (mut segments, final_session) = run.segments();
-
-    let mut slides = Vec::new();
+    let names = Names::of(&scenario);
+    let (mut segments, final_session) = ScriptRun::new(&scenario, seed).segments();
     for (index, segment) in segments.iter().enumerate() {
         let (headline, default_caption) = describe(segment);
         let caption = if segment.caption.is_empty() {
@@ -58,34 +32,34 @@ pub(super) fn deck(scenario: &Scenario, seed: u64) -> Deck {
             segment.caption.clone()
         };
         let stage = is_fault(&segment.subject).then_some(ChainStage::Fault);
-        slides.push(Slide { stage, ..slide(index, headline, caption) });
+        talk.slides.push(slide(index, headline, &caption, stage));
     }
 
     // If a guarantee was violated, add a slide that stays on the end of the last segment.
     if let Some(ending) = segments.last().map(Segment::end)
         && let Some(caption) = describe_violation(&final_session)
     {
-        slides.push(Slide {
-            stage: Some(ChainStage::Failure),
-            ..slide(segments.len(), "VIOLATED", caption)
-        });
+        talk.slides.push(slide(segments.len(), "VIOLATED", &caption, Some(ChainStage::Failure)));
         segments.push(ending);
     }
-    Deck {
-        slides,
-        source: Source::Script(run, segments),
-        is_authored: false,
-        solution: String::new(),
+
+    // An opening line that has only a caption cites the script's source.
+    if let Some(line) = scenario.script_lines().next()
+        && line.text.is_empty()
+    {
+        talk.sources.push(line.caption.to_owned());
     }
+    let casts =
+        CastSource::Script { scenario: Box::new(scenario), seed, segments: segments.into() };
+    Talk { casts: Some(casts), ..talk }
 }
 
-fn slide(index: usize, headline: &str, caption: String) -> Slide {
+fn slide(index: usize, headline: &str, caption: &str, stage: Option<ChainStage>) -> Slide {
+    let figure = CastFigure { index, caption: caption.to_owned(), stage, ..CastFigure::default() };
     Slide {
-        name: format!("slide {}", index + 1),
         headline: headline.to_owned(),
-        caption,
-        index,
-        ..Slide::default()
+        duration: SLIDE_TIME,
+        ..Slide::new(&format!("slide {}", index + 1), caption, Figure::Cast(figure))
     }
 }
 

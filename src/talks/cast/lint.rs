@@ -13,11 +13,12 @@ use std::fmt;
 use itertools::Itertools;
 
 use super::names::explained;
-use super::{Deck, IdleLine, RenderedSlide, Slide, SlideAnswer};
+use super::{CastPlayer, CastSlide, RenderedSlide};
 use crate::lessons::course::markup::{self, Phrase};
 use crate::lessons::course::picture::{Picture, Scene};
 use crate::lessons::course::{doubtful, untrue};
-use crate::talks::TalkPosition;
+use crate::talks::IdleLine;
+use crate::talks::{Answer, TalkPosition};
 
 /// Maximum number of words in a caption. An audience reads less than a learner does in a lesson.
 const WORDS_MAX: usize = 25;
@@ -53,7 +54,7 @@ impl fmt::Display for RehearsalProblem {
     }
 }
 
-impl Deck {
+impl CastPlayer {
     /// Lists what is wrong at a `stop`: the pause at a slide's open question, or at its end.
     /// `screen` is the text that the audience sees above the poll.
     pub fn lint(
@@ -76,7 +77,7 @@ impl Deck {
 }
 
 /// Checks a slide while its poll is open.
-fn check_question(slide: &Slide, shown: &RenderedSlide, screen: &str) -> Vec<RehearsalProblem> {
+fn check_question(slide: &CastSlide, shown: &RenderedSlide, screen: &str) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     if let Some(question) = &shown.question
         && let Some(problem) = untrue(question, shown.picture(), &[])
@@ -86,14 +87,14 @@ fn check_question(slide: &Slide, shown: &RenderedSlide, screen: &str) -> Vec<Reh
 
     // The slide gives the answer away if it shows the words of the right answer, and of no other.
     let screen_words = normalize_words(screen);
-    let visible_answers = slide
-        .answers
-        .iter()
-        .filter(|answer| screen_words.contains(&normalize_words(&markup::plain(&answer.text))));
+    let visible_answers =
+        slide.figure.answers.iter().filter(|answer| {
+            screen_words.contains(&normalize_words(&markup::plain(answer.text())))
+        });
     if let Ok(answer) = visible_answers.exactly_one()
-        && answer.is_right
+        && answer.is_right()
     {
-        let text = markup::plain(&answer.text);
+        let text = markup::plain(answer.text());
         let message = format!("the slide gives the answer away: it shows \"{text}\"");
         problems.push(RehearsalProblem::Warning(message));
     }
@@ -112,23 +113,23 @@ fn normalize_words(text: &str) -> String {
 }
 
 /// Checks the caption and the answers against the picture at the end of a slide.
-fn check_result(slide: &Slide, shown: &RenderedSlide) -> Vec<RehearsalProblem> {
+fn check_result(slide: &CastSlide, shown: &RenderedSlide) -> Vec<RehearsalProblem> {
     let picture = shown.picture();
     let mut problems = Vec::new();
     if let Some(problem) = untrue(&shown.caption, picture, &[]) {
         problems.push(RehearsalProblem::Error(explained(problem)));
     }
-    // Warn only about a poll's caption. The deck is played as a lesson, which includes every other
+    // Warn only about a poll's caption. The talk is played as a lesson, which includes every other
     // caption and reports the warnings for those.
-    let is_poll = !slide.answers.is_empty();
+    let is_poll = !slide.figure.answers.is_empty();
     if is_poll {
         let warnings = doubtful(&shown.caption, picture).into_iter();
         problems.extend(warnings.map(|problem| RehearsalProblem::Warning(explained(problem))));
     }
 
-    for answer in slide.answers.iter().filter(|answer| is_mismarked(answer, picture)) {
-        let text = markup::plain(&answer.text);
-        let (mark, truth) = if answer.is_right { ("right", "false") } else { ("wrong", "true") };
+    for answer in slide.figure.answers.iter().filter(|answer| is_mismarked(answer, picture)) {
+        let text = markup::plain(answer.text());
+        let (mark, truth) = if answer.is_right() { ("right", "false") } else { ("wrong", "true") };
         problems.push(RehearsalProblem::Error(format!(
             "\"{text}\" is marked {mark}, but the picture shows that it is {truth}"
         )));
@@ -138,14 +139,15 @@ fn check_result(slide: &Slide, shown: &RenderedSlide) -> Vec<RehearsalProblem> {
 
 /// Returns whether a right answer makes a false claim, or a wrong answer only true ones. This must
 /// be so both with the names that pictures use today and with those of earlier releases.
-fn is_mismarked(answer: &SlideAnswer, picture: &Picture) -> bool {
-    let claims: Vec<_> = Phrase::of(&answer.text, picture).pointers.into_iter().flatten().collect();
+fn is_mismarked(answer: &Answer, picture: &Picture) -> bool {
+    let claims: Vec<_> =
+        Phrase::of(answer.text(), picture).pointers.into_iter().flatten().collect();
     if claims.is_empty() {
         return false;
     }
     let holds_today = claims.iter().all(|claim| claim.holds_today(picture));
     let held_formerly = claims.iter().all(|claim| claim.held_formerly(picture));
-    if answer.is_right { !holds_today && !held_formerly } else { holds_today && held_formerly }
+    if answer.is_right() { !holds_today && !held_formerly } else { holds_today && held_formerly }
 }
 
 /// Checks that a caption has at most `WORDS_MAX` words and one highlight.

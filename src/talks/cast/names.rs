@@ -1,12 +1,12 @@
-//! Finds names in a deck that refer to nothing, such as a misspelt node or message in a slide's
+//! Finds names in a talk that refer to nothing, such as a misspelt node or message in a slide's
 //! picture or in an answer.
 //!
-//! A deck is a talk of slides, and is played as a lesson in which each slide is one *beat*.
+//! Its casts are played as a lesson in which each slide is one *beat*.
 //! Problems are found in that lesson, and then reported under the name of the slide.
 
 use std::sync::Arc;
 
-use super::{Deck, Slide};
+use super::{CastPlayer, CastSlide};
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::course::format::Place;
@@ -21,9 +21,9 @@ pub(super) fn explained(problem: Problem) -> String {
     format!("{message}; expected {expected}")
 }
 
-impl Deck {
+impl CastPlayer {
     /// Describes the problems that `find` reports, each after the name of its slide. A `Usage`
-    /// knows which names of the deck's lesson its runs ever show.
+    /// knows which names of the talk's lesson its runs ever show.
     pub fn usage_problems(&self, find: fn(&Usage) -> Vec<Problem>) -> Vec<String> {
         let Some(lesson) = self.course_lesson() else { return Vec::new() };
         let problems = find(&Usage::of(Arc::new(lesson.clone())));
@@ -37,14 +37,14 @@ impl Deck {
     }
 
     /// Returns the first slide at or after the place in the lesson that a problem's path names.
-    fn slide_of(&self, problem: &Problem, lesson: &CourseLesson) -> Option<&Slide> {
+    fn slide_of(&self, problem: &Problem, lesson: &CourseLesson) -> Option<&CastSlide> {
         let wanted = match problem.path[..] {
             [Field("steps"), Item(step), Field("beats"), Item(beat), ..] => Place { step, beat },
             [Field("steps"), Item(step), ..] => Place { step, beat: 0 },
             _ => return None,
         };
         let beat_index = lesson.beats().position(|(place, _)| place == wanted)?;
-        self.slides.iter().find(|slide| slide.index >= beat_index)
+        self.slides.iter().find(|slide| slide.figure.index >= beat_index)
     }
 
     /// Lists the poll answers whose markup names something that is not in the picture, each after
@@ -52,14 +52,14 @@ impl Deck {
     pub fn unfounded_answers(&mut self) -> Vec<String> {
         let mut messages = Vec::new();
         for index in 0..self.slides.len() {
-            if self.slides[index].answers.is_empty() {
+            if self.slides[index].figure.answers.is_empty() {
                 continue;
             }
             let shown = self.show(TalkPosition::step_end(index));
             let picture = shown.picture();
             let slide = &self.slides[index];
-            for answer in &slide.answers {
-                if let Some(problem) = unfounded(&Phrase::of(&answer.text, picture), picture) {
+            for answer in &slide.figure.answers {
+                if let Some(problem) = unfounded(&Phrase::of(answer.text(), picture), picture) {
                     messages.push(format!("{}: {}", slide.name, explained(problem)));
                 }
             }

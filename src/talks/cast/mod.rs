@@ -1,85 +1,126 @@
-//! A *deck* is a talk of slides, each with one sentence, one picture and one highlight.
+//! Plays the *casts* of a talk: pictures of only the nodes and messages that a slide is about.
 //!
-//! A deck comes from a talk file of version 2, a lesson or a script. The first two are played by
-//! the lesson player, with one slide for each `Beat` (page) of the lesson. A script has one slide
-//! for each `Segment` (action) of its run.
+//! The lesson player draws those of a talk file or a lesson, with one slide for each `Beat` (page).
+//! A script has one slide for each `Segment` (action) of its run.
 //!
 //! The talk pauses at a *stop*. Every slide has one after its run has played. A slide with a
 //! question has another before the run plays.
 
-mod file;
-mod from_lesson;
-mod from_script;
-mod idle_lines;
 mod lint;
 mod names;
-mod serialised;
 
 use std::sync::Arc;
 
-pub(super) use self::file::{is_deck, read};
-pub(super) use self::from_lesson::of_lesson;
-pub(crate) use self::from_script::of_script;
-pub(crate) use self::idle_lines::IdleLine;
 pub(crate) use self::lint::RehearsalProblem;
-pub(super) use self::serialised::is_serialised;
-use super::{Talk, TalkPosition};
-use crate::lab::Session;
+use super::{Answer, Figure, Talk, TalkPosition};
+use crate::incidents::{self, Incident};
+use crate::lab::{Scenario, Session};
 use crate::lessons::LessonProgress;
+use crate::lessons::course::CourseLesson;
 use crate::lessons::course::format::{Member, View};
 use crate::lessons::course::markup::Phrase;
 use crate::lessons::course::picture::Picture;
 use crate::lessons::course::player::Player;
 use crate::lessons::course::script::{ScriptRun, Segment};
-use crate::lessons::course::{self, CourseLesson};
-use crate::lessons::directive::{self, Payload};
 use crate::lessons::meter::Meter;
 
 /// The headline above an open question, unless the previous slide's headline stays on screen.
 const PREDICT: &str = "PREDICT";
 
-/// The texts of one slide, with their markup.
+/// A slide's cast, and the slide's texts with the markup by which they point at it.
 #[derive(Clone, Debug, Default)]
-struct Slide {
-    name: String,
-    /// A word or two, such as `CRASH`.
-    headline: String,
-    /// The slide's sentence.
-    caption: String,
-    question: Option<String>,
-    answers: Vec<SlideAnswer>,
-    /// The index of the slide's beat or segment.
-    index: usize,
+pub struct CastFigure {
+    /// The index of the beat or the segment that draws it.
+    pub(super) index: usize,
+    pub(super) caption: String,
+    pub(super) question: Option<String>,
+    /// The answers of an author's poll, whose claims a rehearsal checks.
+    pub(super) answers: Vec<Answer>,
     /// Whether the slide keeps the picture of the previous one.
-    continues: bool,
+    pub(super) continues: bool,
     /// Background that the audience needs to answer the question.
-    context: String,
+    pub(super) context: String,
     /// Whether a script's slide shows a fault or a failure, which sets the style of its headline.
-    stage: Option<ChainStage>,
+    pub(super) stage: Option<ChainStage>,
 }
 
+impl CastFigure {
+    pub(super) fn has_placeholder(&self) -> bool {
+        self.caption.contains('{') || self.question.as_ref().is_some_and(|text| text.contains('{'))
+    }
+}
+
+/// Where the casts of a talk come from.
 #[derive(Clone, Debug)]
-struct SlideAnswer {
-    text: String,
-    is_right: bool,
+pub(crate) enum CastSource {
+    /// The slides of a talk file, as a lesson.
+    Slides(Arc<CourseLesson>),
+    Lesson(Arc<CourseLesson>),
+    Script {
+        scenario: Box<Scenario>,
+        seed: u64,
+        segments: Arc<[Segment]>,
+    },
 }
 
-/// What simulates the runs of a deck.
+impl CastSource {
+    pub(super) fn incident(&self) -> Option<&'static Incident> {
+        match self {
+            CastSource::Slides(lesson) | CastSource::Lesson(lesson) => lesson.scenario.incident(),
+            CastSource::Script { scenario, .. } => incidents::of(scenario),
+        }
+    }
+}
+
+/// What the player needs of one slide.
+#[derive(Debug)]
+struct CastSlide {
+    name: String,
+    headline: String,
+    figure: CastFigure,
+}
+
+/// What simulates the runs.
 #[derive(Debug)]
 enum Source {
     Lesson(Box<Player>),
-    Script(Box<ScriptRun>, Vec<Segment>),
+    Script(Box<ScriptRun>, Arc<[Segment]>),
 }
 
-/// The slides of a talk, and the simulation that produces their pictures.
+/// The simulation that produces a talk's casts.
 #[derive(Debug)]
-pub(crate) struct Deck {
-    slides: Vec<Slide>,
+pub(crate) struct CastPlayer {
+    /// One for each slide of the talk.
+    slides: Vec<CastSlide>,
     source: Source,
     /// Whether its slides were written as slides, and not made from a lesson or a script.
     pub is_authored: bool,
-    /// How to solve the talk's homework. It may be empty.
-    pub solution: String,
+}
+
+impl Talk {
+    /// Starts a player for the talk's casts, if it has any.
+    pub(crate) fn cast_player(&self) -> Option<CastPlayer> {
+        let casts = self.casts.as_ref()?;
+        let source = match casts {
+            CastSource::Slides(lesson) | CastSource::Lesson(lesson) => {
+                let player = Player::resume(Arc::clone(lesson), LessonProgress::default());
+                Source::Lesson(Box::new(player))
+            }
+            CastSource::Script { scenario, seed, segments } => {
+                Source::Script(Box::new(ScriptRun::new(scenario, *seed)), Arc::clone(segments))
+            }
+        };
+        let slides = self.slides.iter().map(|slide| CastSlide {
+            name: slide.name.clone(),
+            headline: slide.headline.to_uppercase(),
+            figure: match &slide.figure {
+                Figure::Cast(figure) => figure.clone(),
+                _ => CastFigure::default(),
+            },
+        });
+        let is_authored = matches!(casts, CastSource::Slides(_));
+        Some(CastPlayer { slides: slides.collect(), source, is_authored })
+    }
 }
 
 /// The end of the chain from fault to error to failure that a slide is about.
@@ -124,29 +165,19 @@ impl RenderedSlide {
     }
 }
 
-impl Deck {
-    fn of_lesson(lesson: CourseLesson, slides: Vec<Slide>) -> Deck {
-        let player = Player::resume(Arc::new(lesson), LessonProgress::default());
-        Deck {
-            slides,
-            source: Source::Lesson(Box::new(player)),
-            is_authored: false,
-            solution: String::new(),
-        }
-    }
-
+impl CastPlayer {
     pub fn course_lesson(&self) -> Option<&CourseLesson> {
         let Source::Lesson(player) = &self.source else { return None };
         Some(&player.lesson)
     }
 
     /// Simulates the runs up to a stop ahead of `show`, and reports progress to `meter`. If the
-    /// meter cancels the simulation, returns `false` and leaves the deck unchanged.
+    /// meter cancels the simulation, returns `false` and leaves the talk unchanged.
     pub fn reach(&mut self, stop: TalkPosition, meter: &Meter) -> bool {
         let Source::Lesson(player) = &mut self.source else { return true };
         let mut ahead = player.clone();
         ahead.meter = meter.clone();
-        ahead.solved_turn(self.slides[stop.step_index].index);
+        ahead.solved_turn(self.slides[stop.step_index].figure.index);
         if !meter.commit() {
             return false;
         }
@@ -157,20 +188,20 @@ impl Deck {
         true
     }
 
-    /// Returns what the audience sees at a stop. Plays the deck up to it, unless that is already
+    /// Returns what the audience sees at a stop. Plays the talk up to it, unless that is already
     /// done.
     pub fn show(&mut self, stop: TalkPosition) -> RenderedSlide {
         let slide = &self.slides[stop.step_index];
         match &mut self.source {
             Source::Lesson(player) => show_lesson_slide(player, &self.slides, stop),
             Source::Script(run, segments) => {
-                let (frames, session) = run.frames(&segments[slide.index]);
+                let (frames, session) = run.frames(&segments[slide.figure.index]);
                 RenderedSlide {
-                    stage: slide.stage,
+                    stage: slide.figure.stage,
                     new_run: None,
                     stays_for_question: false,
                     headline: slide.headline.clone(),
-                    caption: Phrase::literal(&slide.caption),
+                    caption: Phrase::literal(&slide.figure.caption),
                     question: None,
                     frames,
                     cast: Vec::new(),
@@ -190,7 +221,7 @@ impl Deck {
         }
         let shown = self.show(TalkPosition::step_start(index));
         let picture = shown.picture();
-        let context = &self.slides[index].context;
+        let context = &self.slides[index].figure.context;
         if !context.is_empty() {
             return Phrase::of(context, picture).plain();
         }
@@ -209,14 +240,14 @@ enum Backdrop<'a> {
     /// All of the previous slide, because the question's own picture is still empty.
     PreviousSlide,
     /// The headline and the caption of the previous slide, whose picture the question continues.
-    PreviousTexts(&'a Slide),
+    PreviousTexts(&'a CastSlide),
     /// The question's own background text.
     Context,
 }
 
 impl<'a> Backdrop<'a> {
     /// Chooses for the slide at `index`, which has been played up to its question as `shown`.
-    fn choose(slides: &'a [Slide], index: usize, shown: &RenderedSlide) -> Backdrop<'a> {
+    fn choose(slides: &'a [CastSlide], index: usize, shown: &RenderedSlide) -> Backdrop<'a> {
         let Some(previous) = slides[..index].last() else { return Backdrop::Context };
         // A slide about another run cannot lead up to the question.
         if shown.new_run.is_some() {
@@ -227,7 +258,7 @@ impl<'a> Backdrop<'a> {
             return Backdrop::Context;
         }
 
-        if slides[index].continues {
+        if slides[index].figure.continues {
             Backdrop::PreviousTexts(previous)
         } else if is_empty_diagram(shown.picture()) {
             Backdrop::PreviousSlide
@@ -237,8 +268,12 @@ impl<'a> Backdrop<'a> {
     }
 }
 
-/// Renders a stop of a deck that the lesson player plays.
-fn show_lesson_slide(player: &mut Player, slides: &[Slide], stop: TalkPosition) -> RenderedSlide {
+/// Renders a stop of a talk that the lesson player plays.
+fn show_lesson_slide(
+    player: &mut Player,
+    slides: &[CastSlide],
+    stop: TalkPosition,
+) -> RenderedSlide {
     let slide = &slides[stop.step_index];
     let shown = play_beat(player, slides, stop);
     let is_asking = stop.is_step_start();
@@ -260,21 +295,21 @@ fn show_lesson_slide(player: &mut Player, slides: &[Slide], stop: TalkPosition) 
             }
         }
         Backdrop::PreviousTexts(previous) => {
-            shown.with_texts(&previous.headline, &previous.caption)
+            shown.with_texts(&previous.headline, &previous.figure.caption)
         }
         Backdrop::Context => {
             let headline = if slide.headline.is_empty() { "" } else { PREDICT };
-            shown.with_texts(headline, &slide.context)
+            shown.with_texts(headline, &slide.figure.context)
         }
     }
 }
 
 /// Plays a slide's beat, and combines the pictures with the slide's own texts.
-fn play_beat(player: &mut Player, slides: &[Slide], stop: TalkPosition) -> RenderedSlide {
+fn play_beat(player: &mut Player, slides: &[CastSlide], stop: TalkPosition) -> RenderedSlide {
     let slide = &slides[stop.step_index];
     let lesson = Arc::clone(&player.lesson);
     // A turn is a played beat. Its `subject` is the picture that the beat's question is about.
-    let turn = player.solved_turn(slide.index);
+    let turn = player.solved_turn(slide.figure.index);
     let question_picture = &turn.subject;
     let is_asking = stop.is_step_start();
     let session = turn.session(is_asking).clone();
@@ -284,14 +319,18 @@ fn play_beat(player: &mut Player, slides: &[Slide], stop: TalkPosition) -> Rende
         .is_some_and(|previous| changes_run(&lesson, previous, slide));
     let stays_for_question = slides
         .get(stop.step_index + 1)
-        .is_some_and(|next| next.question.is_some() && !changes_run(&lesson, slide, next));
+        .is_some_and(|next| next.figure.question.is_some() && !changes_run(&lesson, slide, next));
     RenderedSlide {
-        stage: slide.stage,
+        stage: slide.figure.stage,
         new_run: is_new_run.then(|| run_title(turn.picture(), &session)),
         stays_for_question,
         headline: slide.headline.clone(),
-        caption: Phrase::of(&slide.caption, turn.picture()),
-        question: slide.question.as_ref().map(|question| Phrase::of(question, question_picture)),
+        caption: Phrase::of(&slide.figure.caption, turn.picture()),
+        question: slide
+            .figure
+            .question
+            .as_ref()
+            .map(|question| Phrase::of(question, question_picture)),
         frames: if is_asking { vec![question_picture.clone()] } else { turn.frames.clone() },
         cast: lesson.steps[turn.place.step].cast.clone(),
         session,
@@ -300,8 +339,8 @@ fn play_beat(player: &mut Player, slides: &[Slide], stop: TalkPosition) -> Rende
 }
 
 /// Returns whether a run begins after the slide `from`, up to and including the slide `to`.
-fn changes_run(lesson: &CourseLesson, from: &Slide, to: &Slide) -> bool {
-    let mut beats = lesson.beats().take(to.index + 1).skip(from.index + 1);
+fn changes_run(lesson: &CourseLesson, from: &CastSlide, to: &CastSlide) -> bool {
+    let mut beats = lesson.beats().take(to.figure.index + 1).skip(from.figure.index + 1);
     beats.any(|(place, _)| lesson.starts_run(place))
 }
 
@@ -314,38 +353,4 @@ fn run_title(picture: &Picture, session: &Session) -> String {
 fn is_empty_diagram(picture: &Picture) -> bool {
     picture.view == View::Sequence
         && picture.scenes.iter().all(|scene| scene.rows.as_ref().is_none_or(Vec::is_empty))
-}
-
-// The public `Talk` type cannot get a field for the slides. It holds their plain texts, and carries
-// their source as a *directive*, a string with a reserved prefix, in the `with` field of its only
-// run.
-impl Talk {
-    /// Like `deck`, but without the cost of playing a script, for which it returns `None`.
-    pub(crate) fn lesson_deck(&self) -> Option<Deck> {
-        let carried = self.runs.first()?.with.as_deref()?;
-        let is_script = directive::decode(carried).is_some();
-        if is_script { None } else { self.deck() }
-    }
-
-    /// Returns the slides that this talk carries, unless its steps have been changed since.
-    pub(crate) fn deck(&self) -> Option<Deck> {
-        let run = self.runs.first()?;
-        let carried = run.with.as_deref()?;
-        let deck = if let Some(source) = Payload::Talk.decode(carried) {
-            let (_, deck) = file::parse(&self.title, source).ok()?;
-            deck
-        } else if let Some(source) = Payload::Lesson.decode(carried) {
-            from_lesson::deck(course::read(&self.title, source).ok()?)
-        } else if directive::decode(carried).is_some() {
-            from_script::deck(run.scenario(), run.seed)
-        } else {
-            return None;
-        };
-
-        // The fields of `Talk` are public, so a caller may have edited its steps. Use the slides
-        // only if they still match.
-        let slide_names = deck.slides.iter().map(|slide| &slide.name);
-        let step_names = self.steps.iter().map(|step| &step.name);
-        slide_names.eq(step_names).then_some(deck)
-    }
 }

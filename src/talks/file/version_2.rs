@@ -1,32 +1,25 @@
 //! Reads a talk file of version 2. `docs/writing-talks.md` describes the format for authors.
 //!
-//! The file is a list of slides. It is converted into two forms:
-//!
-//! - A `CourseLesson`, so that the lesson player can simulate and draw it. Each slide becomes a
-//!   *beat*: one sentence or question. A slide that changes the run or its picture begins a new
-//!   lesson *step*, and any other slide joins the previous one.
-//! - The public `Talk` type, which has the texts without markup, for notes and handouts.
+//! Each of its slides has a cast, which the lesson player simulates and draws. So the file also
+//! becomes a lesson, with one *beat* (a sentence or a question) for each slide. A slide that changes
+//! the run or its picture begins a new lesson *step*, and any other slide joins the previous one.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::Deserialize;
 
-use super::{Deck, Slide, SlideAnswer};
 use crate::faults::FaultSpec;
 use crate::lab::Homework;
-use crate::lab::parse::source_map::{
-    self,
-    Step::{Field, Item},
-};
-use crate::lab::scenario::validate::{Checked, require};
+use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::scenario::validate::require;
 use crate::lab::{Problem, Report, read_ron};
 use crate::lessons::course::format::{Beat, Choice, Member, Step, Variant, View, first_seed};
 use crate::lessons::course::{CourseLesson, markup};
-use crate::lessons::directive::Payload;
 use crate::lessons::format::ScenarioRef;
 use crate::sim::Span;
-use crate::talks::from_replay_or_lesson::{caption_step, single_run};
-use crate::talks::{Answer, Question, Run, Talk, TalkPosition, TalkStep, validate};
+use crate::talks::cast::{CastFigure, CastSource};
+use crate::talks::{Answer, Figure, Question, Slide, Talk, TalkPosition, validate};
 
 /// The version of the talk file format that this module reads.
 const VERSION: u32 = 2;
@@ -108,59 +101,71 @@ struct FileSlide {
     duration: Span,
 }
 
-/// Returns whether the text is of version 2. A talk of version 1 has neither of these fields.
-pub(in crate::talks) fn is_deck(text: &str) -> bool {
-    ["version", "slides"].iter().any(|field| source_map::locate_field(text, field).is_some())
+pub(super) fn read(name: &str, text: &str) -> Result<Talk, Report> {
+    let file: File = read_ron(name, text)?;
+    let mut talk = file.into_talk().map_err(|problem| problem.report(name, text))?;
+    fill_placeholders(&mut talk);
+    Ok(talk)
 }
 
-/// Parses and validates a file, and fills in the `{values}` in its captions and questions.
-pub(in crate::talks) fn read(name: &str, text: &str) -> Result<Talk, Report> {
-    let (mut talk, mut deck) = parse(name, text)?;
-    // A placeholder gets its value from the slide's picture, which notes and handouts do not have.
-    // So play each slide that has a placeholder, and store its filled-in texts.
-    for (index, step) in talk.steps.iter_mut().enumerate() {
-        let slide = &deck.slides[index];
-        let has_placeholder = slide.caption.contains('{')
-            || slide.question.as_ref().is_some_and(|question| question.contains('{'));
-        if !has_placeholder {
+/// Fills in the `{values}` in the plain captions and questions. A placeholder gets its value from the
+/// slide's picture, which notes and handouts do not have.
+fn fill_placeholders(talk: &mut Talk) {
+    let Some(mut player) = talk.cast_player() else { return };
+    for (index, slide) in talk.slides.iter_mut().enumerate() {
+        if !matches!(&slide.figure, Figure::Cast(figure) if figure.has_placeholder()) {
             continue;
         }
 
-        let shown = deck.show(TalkPosition::step_end(index));
-        step.caption = shown.caption.plain();
-        if let Some(poll) = &mut step.poll
+        let shown = player.show(TalkPosition::step_end(index));
+        slide.caption = shown.caption.plain();
+        if let Some(poll) = &mut slide.poll
             && let Some(question) = shown.question
         {
             poll.question = question.plain();
         }
     }
-    Ok(talk)
-}
-
-/// Parses and validates a file, without playing its slides.
-pub(super) fn parse(name: &str, text: &str) -> Result<(Talk, Deck), Report> {
-    let file: File = read_ron(name, text)?;
-
-    let mut steps: Vec<Step> = Vec::new();
-    let mut slides = Vec::new();
-    for (index, written) in file.slides.iter().enumerate() {
-        let new_step = written.new_step(steps.last());
-        slides.push(Slide { index, continues: new_step.is_none(), ..written.to_slide() });
-        steps.extend(new_step);
-        steps.last_mut().expect("the first slide begins one").beats.push(written.to_beat());
-    }
-
-    let mut lesson = file.to_lesson(steps);
-    let mut talk = file.to_talk(text);
-    file.resolve_and_check(&mut talk, &mut lesson)
-        .map_err(|problem| at_slide(problem, &lesson).report(name, text))?;
-    Ok((
-        talk,
-        Deck { solution: file.solution, is_authored: true, ..Deck::of_lesson(lesson, slides) },
-    ))
 }
 
 impl File {
+    fn into_talk(mut self) -> Result<Talk, Problem> {
+        let message = format!("version {} is not one that this program reads", self.version);
+        let expected = format!("{VERSION}, or no `version` for a talk with `runs` and `steps`");
+        require(self.version == VERSION, &[Field("version")], message, expected)?;
+
+        self.scenario.put_in_place(&[Field("scenario"), Item(0)])?;
+        self.scenario.scenario().check().map_err(|problem| problem.under(&[Field("scenario")]))?;
+
+        let mut steps: Vec<Step> = Vec::new();
+        let mut slides = Vec::new();
+        for (index, written) in self.slides.iter().enumerate() {
+            let new_step = written.new_step(steps.last());
+            slides.push(written.to_slide(index, new_step.is_none()));
+            steps.extend(new_step);
+            steps.last_mut().expect("the first slide begins one").beats.push(written.to_beat());
+        }
+        let mut lesson = self.to_lesson(steps);
+
+        let talk = Talk {
+            terms: self.terms,
+            slides,
+            homework: self.homework,
+            solution: self.solution,
+            discussion: self.discussion,
+            sources: self.sources,
+            ..Talk::new(self.title, self.goal)
+        };
+        validate::check_talk(&talk)?;
+        require(
+            talk.homework.is_some() || talk.solution.is_empty(),
+            &[Field("solution")],
+            "there is nothing to solve",
+            "a `homework` too",
+        )?;
+        lesson.prepare().map_err(|problem| at_slide(problem, &lesson))?;
+        Ok(Talk { casts: Some(CastSource::Slides(Arc::new(lesson))), ..talk })
+    }
+
     fn to_lesson(&self, steps: Vec<Step>) -> CourseLesson {
         CourseLesson {
             version: LESSON_VERSION,
@@ -180,42 +185,6 @@ impl File {
             incident: None,
             next: None,
         }
-    }
-
-    /// Builds a talk that carries the file's `source`, from which `Talk::deck` rebuilds the slides.
-    fn to_talk(&self, source: &str) -> Talk {
-        let run = single_run(self.scenario.clone(), self.seed);
-        Talk {
-            title: self.title.clone(),
-            goal: self.goal.clone(),
-            terms: self.terms.clone(),
-            runs: vec![Run { with: Some(Payload::Talk.encode(source)), ..run }],
-            steps: self.slides.iter().map(FileSlide::to_talk_step).collect(),
-            homework: self.homework.clone(),
-            discussion: self.discussion.clone(),
-            sources: self.sources.clone(),
-            replay_notes: Vec::new(),
-        }
-    }
-
-    /// Looks up the scenarios that the two forms of this file name, and validates both forms.
-    fn resolve_and_check(&self, talk: &mut Talk, lesson: &mut CourseLesson) -> Checked {
-        let message = format!("version {} is not one that this program reads", self.version);
-        let expected = format!("{VERSION}, or no `version` for a talk with `runs` and `steps`");
-        require(self.version == VERSION, &[Field("version")], message, expected)?;
-
-        let run = &mut talk.runs[0];
-        run.scenario.put_in_place(&[Field("scenario"), Item(0)])?;
-        run.scenario().check().map_err(|problem| problem.under(&[Field("scenario")]))?;
-        validate::check_talk(talk)?;
-
-        require(
-            self.homework.is_some() || self.solution.is_empty(),
-            &[Field("solution")],
-            "there is nothing to solve",
-            "a `homework` too",
-        )?;
-        lesson.prepare()
     }
 }
 
@@ -257,19 +226,25 @@ impl FileSlide {
         })
     }
 
-    fn to_slide(&self) -> Slide {
-        let answers = self.poll.iter().flat_map(|poll| &poll.answers).map(|answer| SlideAnswer {
-            text: answer.text().to_owned(),
-            is_right: answer.is_right(),
-        });
-        Slide {
-            name: self.name.clone(),
-            headline: self.headline.to_uppercase(),
+    /// Makes the slide for the lesson's beat at `index`.
+    fn to_slide(&self, index: usize, continues: bool) -> Slide {
+        let figure = CastFigure {
+            index,
             caption: self.caption.clone(),
             question: self.poll.as_ref().map(|poll| poll.question.clone()),
-            answers: answers.collect(),
+            answers: self.poll.as_ref().map_or_default(|poll| poll.answers.clone()),
+            continues,
             context: self.context.clone(),
-            ..Slide::default()
+            stage: None,
+        };
+        Slide {
+            name: self.name.clone(),
+            headline: self.headline.clone(),
+            caption: markup::plain(&self.caption),
+            poll: self.poll.as_ref().map(without_markup),
+            notes: self.notes.clone(),
+            duration: self.duration,
+            figure: Figure::Cast(figure),
         }
     }
 
@@ -288,16 +263,6 @@ impl FileSlide {
             play,
         }
     }
-
-    fn to_talk_step(&self) -> TalkStep {
-        TalkStep {
-            poll: self.poll.as_ref().map(without_markup),
-            notes: self.notes.clone(),
-            duration: self.duration,
-            verdict: self.headline.clone(),
-            ..caption_step(&self.name, Span::ZERO, &markup::plain(&self.caption))
-        }
-    }
 }
 
 fn without_markup(poll: &Question) -> Question {
@@ -308,20 +273,16 @@ fn without_markup(poll: &Question) -> Question {
     Question { question: markup::plain(&poll.question), answers: answers.collect() }
 }
 
-/// Translates a problem's path from the generated lesson or `Talk` to the slides of the file.
-pub(super) fn at_slide(mut problem: Problem, lesson: &CourseLesson) -> Problem {
+/// Translates a problem's path from the generated lesson to the slides of the file.
+pub(in crate::talks) fn at_slide(mut problem: Problem, lesson: &CourseLesson) -> Problem {
     let (slide, subpath) = match &problem.path[..] {
         [Field("steps"), Item(step), Field("beats"), Item(beat), subpath @ ..] => {
             (first_slide_of(lesson, *step) + beat, subpath)
         }
         [Field("steps"), Item(step), subpath @ ..] => (first_slide_of(lesson, *step), subpath),
-        // The `beats` of a `Talk` are its steps, one for each slide.
-        [Field("beats"), Item(slide), subpath @ ..] => (*slide, subpath),
-        [Field("steps" | "beats")] => return Problem { path: vec![Field("slides")], ..problem },
+        [Field("steps")] => return Problem { path: vec![Field("slides")], ..problem },
         _ => return problem,
     };
-    // A talk step's `shows` field comes from the slide's `headline`.
-    let subpath = if subpath == [Field("shows")] { &[Field("headline")] } else { subpath };
     problem.path = [&[Field("slides"), Item(slide)], subpath].concat();
     problem
 }

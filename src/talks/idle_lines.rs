@@ -1,15 +1,13 @@
 //! Finds the *idle lines* of a talk: commands in its scripts and slides that have no effect, such
 //! as one that drops a message which is never sent.
 
-use super::{Deck, Slide, file};
+use super::cast::CastSource;
+use super::{Figure, Talk, file};
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::script::idle;
 use crate::lab::{Problem, Scenario};
 use crate::lessons::LessonProgress;
 use crate::lessons::course::player::Player;
-use crate::lessons::directive;
-use crate::talks::Talk;
-use crate::talks::format::Run;
 
 /// A command that had no effect, and where it is written.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,49 +30,33 @@ impl IdleLine {
 impl Talk {
     /// Lists the idle lines in any script, and in the slides up to the index `last_slide`.
     pub(crate) fn idle_lines(&self, last_slide: usize) -> Vec<IdleLine> {
-        // Slides from a talk file or a lesson have their own commands. In any other talk, only the
-        // scripts of its scenarios can have idle lines.
-        if let Some(deck) = self.lesson_deck() {
-            return deck.idle_lines(last_slide);
+        let mut lines = self.idle_moves(last_slide);
+        if let Some(CastSource::Script { scenario, seed, .. }) = &self.casts {
+            lines.extend(
+                idle::find(scenario, *seed).map(|found| IdleLine::in_script(scenario, found)),
+            );
         }
-
-        let mut lines = Vec::new();
         for (index, run) in self.runs.iter().enumerate() {
-            let Some(found) = idle::find(run.scenario(), run.seed) else {
-                continue;
-            };
-            let mut line = IdleLine::in_script(run.scenario(), found);
-            // The problem's path starts at the scenario. A script is a scenario by itself, but a talk
-            // file nests the scenario under `runs[index].scenario`.
-            if !is_generated_from_script(run) {
-                line.problem = line.problem.under(&[Field("runs"), Item(index), Field("scenario")]);
-            }
-            lines.push(line);
+            let Some(found) = idle::find(run.scenario(), run.seed) else { continue };
+            let line = IdleLine::in_script(run.scenario(), found);
+            let problem = line.problem.under(&[Field("runs"), Item(index), Field("scenario")]);
+            lines.push(IdleLine { problem, ..line });
         }
         lines
     }
-}
 
-/// Returns whether a run was generated from a script, as opposed to written in a talk file.
-///
-/// The run's `with` field normally holds setting overrides. `from_script` marks the run that it
-/// generates by storing the reserved prefix `script:` there, which `directive::decode` recognises.
-fn is_generated_from_script(run: &Run) -> bool {
-    run.with.as_deref().and_then(directive::decode).is_some()
-}
-
-impl Deck {
-    /// Plays the slides up to the index `last_slide`, and lists the first idle line of each.
-    fn idle_lines(&self, last_slide: usize) -> Vec<IdleLine> {
-        let Some(lesson) = self.course_lesson() else { return Vec::new() };
-        let mut player = Player::resume(lesson.clone().into(), LessonProgress::default());
+    /// Plays the casts up to the index `last_slide`, and lists the first idle line of each.
+    fn idle_moves(&self, last_slide: usize) -> Vec<IdleLine> {
+        let Some(lesson) = self.lesson() else { return Vec::new() };
+        let mut player = Player::resume(lesson.clone(), LessonProgress::default());
 
         let mut lines = Vec::new();
         for slide in self.slides.iter().take(last_slide.saturating_add(1)) {
-            let Some(mut problem) = play_slide(&mut player, slide) else { continue };
+            let Figure::Cast(figure) = &slide.figure else { continue };
+            let Some(mut problem) = play_beat(&mut player, figure.index) else { continue };
             // The path refers to the lesson that plays the slides. If that lesson was generated
             // from a talk file, translate the path to the file's slide.
-            if self.is_authored {
+            if matches!(self.casts, Some(CastSource::Slides(_))) {
                 problem = file::at_slide(problem, lesson);
             }
             lines.push(IdleLine { place: slide.name.clone(), problem });
@@ -83,9 +65,9 @@ impl Deck {
     }
 }
 
-/// Advances the player to a slide and plays it. Returns the problem of a line that had no effect.
-fn play_slide(player: &mut Player, slide: &Slide) -> Option<Problem> {
-    while player.index() < slide.index && !player.is_over {
+/// Advances the player to a beat and plays it. Returns the problem of a line that had no effect.
+fn play_beat(player: &mut Player, index: usize) -> Option<Problem> {
+    while player.index() < index && !player.is_over {
         solve_current_turn(player);
         player.next();
     }
@@ -94,7 +76,7 @@ fn play_slide(player: &mut Player, slide: &Slide) -> Option<Problem> {
     if let Some(problem) = &player.turn().problem {
         return Some(problem.clone());
     }
-    player.solved_turn(slide.index).problem.clone()
+    player.solved_turn(index).problem.clone()
 }
 
 /// Plays the current turn to its end, with the right answer if it asks a question.
