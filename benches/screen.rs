@@ -46,7 +46,7 @@ fn frame(session: &Session, theme: &Theme, controls: Option<&Controls<'_>>, buff
     match controls {
         Some(controls) => overview::draw(&run_view, &options, controls, buffer.area, buffer, hits),
         None => {
-            faultlab::tui::overview::details::draw(&run_view, &options, buffer.area, buffer, hits)
+            faultlab::tui::overview::details::draw(&run_view, &options, buffer.area, buffer, hits);
         }
     }
 }

@@ -47,7 +47,7 @@ fn play(state: &mut State, keys: &str, millis: u64) {
         app::input(state, Code::Char(key));
     }
     if let Some(lab) = &mut state.lab {
-        lab.session.advance_to(lab.session.clock() + Span::millis(millis), u64::MAX);
+        lab.simulate_to(lab.session().clock() + Span::millis(millis), u64::MAX);
         lab.refresh();
     }
     for _ in 0..20_000 {
@@ -92,7 +92,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for (name, scenario, millis, size) in STILLS {
         let mut state = lab(scenario);
         play(&mut state, "", millis - PLAYED_MILLIS);
-        while state.lab.as_ref().is_some_and(|lab| lab.session.clock().0 < millis * 1_000) {
+        while state.lab.as_ref().is_some_and(|lab| lab.session().clock().0 < millis * 1_000) {
             app::tick(&mut state, 33_000, &mut || false);
         }
         write(name, svg(&screen(&mut state, *size), &paper))?;

@@ -62,7 +62,7 @@
 // Some functions are used only by the command line, so they would be reported as dead code in the
 // web build.
 #![cfg_attr(not(feature = "terminal"), allow(dead_code))]
-#![cfg_attr(not(test), deny(clippy::disallowed_fields, clippy::disallowed_names))]
+#![cfg_attr(not(test), deny(clippy::disallowed_names))]
 
 /// Like `debug_assert!`, but also checked in the unit tests, whose profiles turn that off.
 macro_rules! invariant {
@@ -98,10 +98,6 @@ pub mod sim;
 pub mod talks;
 pub mod tui;
 pub mod workloads;
-
-#[cfg(feature = "terminal")]
-#[doc(hidden)]
-pub use cli::files;
 
 /// The names that most programs need: `use faultlab::prelude::*;`.
 pub mod prelude {

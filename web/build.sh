@@ -20,7 +20,7 @@ built=target/$target/$profile/faultlab_web.wasm
 # merges it, if npm is available to install it.
 if [ "$profile" = release ] && command -v npm >/dev/null; then
     [ -x target/binaryen/node_modules/.bin/wasm-opt ] ||
-        npm install --prefix target/binaryen --no-save --no-audit --no-fund binaryen@132.0.0
+        npm install --prefix target/binaryen --no-save --no-audit --no-fund binaryen@134.0.0
     # The WebAssembly features that Rust uses; a stripped file does not list them.
     uses=(bulk-memory bulk-memory-opt call-indirect-overlong multivalue mutable-globals
         nontrapping-float-to-int reference-types sign-ext)

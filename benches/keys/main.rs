@@ -1,8 +1,8 @@
 //! Presses keys all over the program, and prints those after which the screen stands still longest.
 //!
-//! `cargo bench --profile lab --bench keys` measures the build that users start with. Add the names of
-//! walks, as in `-- talks search`, to take only those. All times are multiples of an ordinary frame,
-//! which is the median frame of the default lab at 120x36.
+//! `cargo bench --profile lab --bench keys` measures the build that users start with. Add the names
+//! of walks, as in `-- talks search`, to take only those. All times are multiples of an ordinary
+//! frame, which is the median frame of the default lab at 120x36.
 
 mod user;
 mod walks;

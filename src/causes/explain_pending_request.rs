@@ -28,6 +28,7 @@ use crate::sim::{Address, EventId, EventKind, Span};
 
 /// Explains the oldest pending request. Returns `None` if there is none, or if its records were
 /// discarded.
+#[cfg(test)]
 pub fn waiting(session: &Session) -> Option<Chain> {
     explain(session).map(|(chain, _)| chain)
 }

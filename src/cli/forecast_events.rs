@@ -259,9 +259,9 @@ impl<'a> Forecast<'a> {
         driver.plan(pending);
     }
 
-    /// Adds the events up to `end`, at no more than `rate_max`, and returns their latest rate. Stops
-    /// early if the limit is sure to be exceeded. Returns `None` if sampling has become nearly as
-    /// costly as counting.
+    /// Adds the events up to `end`, at no more than `rate_max`, and returns their latest rate.
+    /// Stops early if the limit is sure to be exceeded. Returns `None` if sampling has become
+    /// nearly as costly as counting.
     fn add_phase(&mut self, end: Instant, rate_max: f64) -> Option<f64> {
         let events_before = self.counter.events();
         let mut rates = Vec::new();

@@ -118,8 +118,8 @@ fn run(
 ) -> Result<ExitCode> {
     super::output::progress_line::stop();
     tui::terminal::run_prepared(start, options, headless_alternative, &|state: &mut tui::State| {
-        state.app.keep_theme = Some(save_theme);
-        state.app.keep_replay = Some(write_replay);
+        state.app.save_theme = Some(save_theme);
+        state.app.save_replay = Some(write_replay);
         prepare(state);
     })
     .map_err(CliError::Terminal)

@@ -74,7 +74,7 @@ fn candidates(session: &Session, graph: &ServiceGraph) -> Vec<Protection> {
     let faults = session.faults();
     for (index, service) in graph.services.iter().enumerate() {
         // Skip traffic sources, which stand for users outside the system.
-        if service.is_outside() {
+        if service.is_traffic_source() {
             continue;
         }
         // A fault that names no node, such as a lossy network, may affect every service.
@@ -96,7 +96,7 @@ fn candidates(session: &Session, graph: &ServiceGraph) -> Vec<Protection> {
 /// Lists the default timeouts of the calls from other services to the one at `callee_index`.
 fn default_timeouts(graph: &ServiceGraph, callee_index: usize) -> Vec<Protection> {
     let mut timeouts = Vec::new();
-    for caller in graph.services.iter().filter(|caller| !caller.is_outside()) {
+    for caller in graph.services.iter().filter(|caller| !caller.is_traffic_source()) {
         if let Some(dependency) =
             caller.dependencies.iter().position(|callee| *callee == callee_index)
             && caller.need(dependency).timeout == DependencySpec::default().timeout

@@ -39,8 +39,8 @@ pub struct Resolved {
     pub source: RunSource,
     /// The historical incident that the argument names or that its scenario models.
     pub incident: Option<&'static Incident>,
-    /// The requested seed, or else the one that the scenario was saved with, or else the incident's.
-    /// A replay has its own seed, so it gets no default.
+    /// The requested seed, or else the one that the scenario was saved with, or else the
+    /// incident's. A replay has its own seed, so it gets no default.
     pub seed: Option<u64>,
 }
 

@@ -14,8 +14,8 @@ use crate::lab::replay::REPLAY_STEPS_MAX;
 use crate::lab::scenario::overrides;
 use crate::lab::{Scenario, ScenarioFile, Session};
 use crate::lessons::LessonFile;
-use crate::lessons::course::CourseLesson;
-use crate::lessons::format::LessonStep;
+use crate::lessons::course::Lesson;
+use crate::lessons::format::ExerciseStep;
 use crate::sim::{Instant, Span};
 use crate::talks::cast::CastSource;
 use crate::talks::{Figure, Talk};
@@ -136,16 +136,20 @@ pub(super) fn require_incident_within_limit(
 
 /// Applies [`require_within_limit`] to each run of a lesson or an exercise. A lesson lists its runs
 /// itself. An exercise has one scenario, which its comparison steps rerun with other settings.
-pub(super) fn require_lesson_within_limit(name: &str, file: &LessonFile, seed: u64) -> Result<()> {
+pub(super) fn require_lesson_file_within_limit(
+    name: &str,
+    file: &LessonFile,
+    seed: u64,
+) -> Result<()> {
     let lesson = match file {
-        LessonFile::Lesson(lesson) => return require_course_lesson_within_limit(name, lesson),
+        LessonFile::Lesson(lesson) => return require_lesson_within_limit(name, lesson),
         LessonFile::Exercise(exercise) => exercise,
     };
 
     let base = lesson.scenario.scenario();
     require_within_limit(name, base, seed, base.until)?;
     for step in &lesson.steps {
-        let LessonStep::Compare(comparison) = step else { continue };
+        let ExerciseStep::Compare(comparison) = step else { continue };
         for run in &comparison.runs {
             if let Some(settings) = &run.with
                 && let Ok(changed) = overrides::set(base, settings)
@@ -157,8 +161,8 @@ pub(super) fn require_lesson_within_limit(name: &str, file: &LessonFile, seed: u
     Ok(())
 }
 
-fn require_course_lesson_within_limit(name: &str, course_lesson: &CourseLesson) -> Result<()> {
-    for run in course_lesson.runs() {
+fn require_lesson_within_limit(name: &str, lesson: &Lesson) -> Result<()> {
+    for run in lesson.runs() {
         require_within_limit(name, &run.scenario, run.seed, run.length)?;
     }
     Ok(())
@@ -167,7 +171,7 @@ fn require_course_lesson_within_limit(name: &str, course_lesson: &CourseLesson) 
 /// Applies [`require_within_limit`] to each run and variant of a talk, as far as its steps play it.
 pub(super) fn require_talk_within_limit(name: &str, talk: &Talk) -> Result<()> {
     if let Some(lesson) = talk.lesson() {
-        require_course_lesson_within_limit(name, lesson)?;
+        require_lesson_within_limit(name, lesson)?;
     }
     if let Some(CastSource::Script { scenario, seed, .. }) = &talk.casts {
         let until = if scenario.script.is_empty() { Span::ZERO } else { scenario.until };

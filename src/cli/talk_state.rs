@@ -1,7 +1,7 @@
 //! The two files in the data directory through which a talk and its speaker notes communicate.
 //!
-//! `faultlab present` saves its position in one, which `faultlab notes` polls. The other carries one
-//! command at a time, such as a key press, from the notes window to the talk.
+//! `faultlab present` saves its position in one, which `faultlab notes` polls. The other carries
+//! one command at a time, such as a key press, from the notes window to the talk.
 
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;

@@ -256,7 +256,7 @@ impl Facts {
                     if is_served { RequestStatus::Served(at) } else { RequestStatus::Failed };
             }
             (ClientReport::Abandoned { .. }, Some(request)) => {
-                request.status = RequestStatus::Failed
+                request.status = RequestStatus::Failed;
             }
             (ClientReport::HealthChanged { node, healthy: is_healthy, by: detector }, _) => {
                 self.health_reports.push(HealthReport { at, detector, node, is_healthy });

@@ -11,8 +11,8 @@
 //!   never violate.
 //! - *A can violate the same property as B*: a weaker claim, which says nothing about how.
 //!
-//! `ARROWS` lists the claims, and `Arrow::prove` tests one. A claim names class A in its field `simulator_class`
-//! and class B in `of`: the simulation *of* B *by* A.
+//! `ARROWS` lists the claims, and `Arrow::prove` tests one. A claim names class A in its field
+//! `simulator_class` and class B in `of`: the simulation *of* B *by* A.
 
 use std::borrow::Cow;
 use std::ops::ControlFlow;
@@ -138,7 +138,8 @@ enum Proof {
     SameViolation {
         /// Name of a built-in scenario in which a fault of class B (`of`) violates `property`.
         of_scenario: &'static str,
-        /// Name of a built-in scenario in which a fault of class A (`simulator_class`) violates `property`.
+        /// Name of a built-in scenario in which a fault of class A (`simulator_class`) violates
+        /// `property`.
         by_scenario: &'static str,
         /// The property that both scenarios violate.
         property: &'static str,

@@ -209,7 +209,7 @@ impl FaultSpec {
 
     /// Returns whether the predicate holds for any target of the fault, including the receiver of a
     /// faulty link and the peers that a Byzantine node deceives.
-    pub fn aims(&self, predicate: impl Fn(&Target) -> bool) -> bool {
+    pub fn any_target(&self, predicate: impl Fn(&Target) -> bool) -> bool {
         self.all_targets().any(predicate)
     }
 

@@ -5,8 +5,7 @@
 //! Non-goals: applying faults and checking correctness. A plan is only data, which `sim` executes,
 //! and the oracles check the outcome.
 //!
-//! `FaultSpec` and `FAULTS` are part of the released API, so adding to either would break users'
-//! code. CONTRIBUTING.md says how to add a new kind of fault without changing them.
+//! CONTRIBUTING.md says how to add a fault.
 
 pub mod classes;
 pub mod describe;

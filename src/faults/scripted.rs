@@ -76,5 +76,5 @@ fn describe_interception(action: Interception, pattern: &Pattern) -> String {
 
 /// Returns a phrase such as ` from n1`, or nothing if the pattern matches any address.
 fn describe_end(preposition: &str, address: Option<Address>) -> String {
-    address.map_or_else(String::new, |address| format!(" {preposition} {address}"))
+    address.map_or_default(|address| format!(" {preposition} {address}"))
 }

@@ -41,7 +41,7 @@ pub fn failing_part(session: &Session) -> Option<Address> {
         return Some(*target);
     }
 
-    let internal = graph.services.iter().filter(|service| !service.is_outside());
+    let internal = graph.services.iter().filter(|service| !service.is_traffic_source());
     let most_connected =
         internal.max_by_key(|service| service.callers.len() + service.dependencies.len())?;
     most_connected.instances().next()

@@ -239,8 +239,8 @@ pub struct Gauge {
     /// The number of simulated seconds over which a rate is averaged.
     #[serde(default = "one")]
     pub over: usize,
-    /// For a load, the number of seconds over which requests are averaged. An attempt can belong to a
-    /// request that began long before it.
+    /// For a load, the number of seconds over which requests are averaged. An attempt can belong to
+    /// a request that began long before it.
     #[serde(default)]
     pub requests_over: Option<usize>,
     /// A scale factor for counts: how many real items (such as servers) one simulated item

@@ -84,7 +84,7 @@ pub fn read(name: &str, text: &str) -> Result<&'static Incident, Report> {
 fn resolve(name: &str, text: &str) -> Result<Incident, Report> {
     let report = |problem: Problem| problem.report(name, text);
     let mut incident: Incident = read_ron(name, text)?;
-    incident.scenario.put_in_place(&[Field("scenario"), Item(0)]).map_err(report)?;
+    incident.scenario.resolve(&[Field("scenario"), Item(0)]).map_err(report)?;
     validate::check_incident(&incident).map_err(report)?;
     Ok(incident)
 }

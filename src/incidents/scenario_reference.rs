@@ -37,7 +37,7 @@ impl ScenarioRef {
     ///
     /// # Errors
     /// Returns an error at `path` if nothing has that name.
-    pub fn put_in_place(&mut self, path: &[Step]) -> Result<(), Problem> {
+    pub fn resolve(&mut self, path: &[Step]) -> Result<(), Problem> {
         let scenario = match self {
             ScenarioRef::Named(name) => built_in(name, path)?,
             ScenarioRef::WhatIf(name, what_ifs) => with_what_ifs(name, what_ifs, path)?,
@@ -60,7 +60,7 @@ impl ScenarioRef {
     /// Returns the scenario.
     ///
     /// # Panics
-    /// Panics on a name that [`ScenarioRef::put_in_place`] has not resolved.
+    /// Panics on a name that [`ScenarioRef::resolve`] has not resolved.
     pub fn scenario(&self) -> &Scenario {
         match self {
             ScenarioRef::Inline(scenario) => scenario,

@@ -63,10 +63,6 @@ impl Time {
         Time(self.0 % DAY)
     }
 
-    pub const fn minutes(self) -> u64 {
-        self.0 / 60
-    }
-
     pub const fn is_full_hour(self) -> bool {
         self.0.is_multiple_of(3_600)
     }

@@ -13,7 +13,7 @@ use super::parse::name_lookup;
 use super::parse::source_map::{has_field, locate};
 use super::replay::{Replay, ReplayError, token};
 use super::scenario::builtin;
-use super::{ScenarioFile, read_described};
+use super::{ScenarioFile, read_scenario_file};
 use crate::lab::scenario::script::moments::MOMENTS;
 use crate::protocols;
 
@@ -63,7 +63,7 @@ impl RunSource {
     }
 
     fn scenario(name: &str, file: &str, text: &str) -> Result<RunSource, ReplayError> {
-        let described = read_described(file, text)
+        let described = read_scenario_file(file, text)
             .map_err(|report| ReplayError::Unreadable(Box::new(report)))?;
         Ok(RunSource::Scenario(name.to_owned(), Box::new(described)))
     }

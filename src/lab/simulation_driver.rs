@@ -75,15 +75,6 @@ impl Driver {
         self.scheduled_inputs = Arc::new(inputs);
     }
 
-    /// Returns the time of the next step, or `None` if no events or inputs remain.
-    pub fn next_at(&self) -> Option<Instant> {
-        let input = self.scheduled_inputs.get(self.applied).map(|timed_input| timed_input.at);
-        match (input, self.world.next_at()) {
-            (Some(input), Some(event)) => Some(input.min(event)),
-            (input, event) => input.or(event),
-        }
-    }
-
     /// Advances the simulation until a step produces a trace record or applies an input, but not
     /// beyond the time `until`. Returns whether any step was taken.
     pub(crate) fn advance_to_record(&mut self, until: Instant, sink: &mut TraceSink) -> bool {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::format::accessors::QuestionRef;
-use super::{EXAM, Input, Lesson, LessonProgress, Tutor, find};
+use super::{EXAM, Exercise, Input, LessonProgress, Tutor, find};
 use crate::faults::FaultSpec;
 use crate::lab::scenario::build_simulation::locations_and_versions;
 use crate::lab::scenario::{PlaceSpec, TopologySpec, overrides};
@@ -19,7 +19,7 @@ const END: Instant = Instant(14_000_000);
 const SETTLED: Instant = Instant(8_000_000);
 const VERSIONS: [&str; 2] = ["1.0", "1.1"];
 
-fn exam() -> Lesson {
+fn exam() -> Exercise {
     find(EXAM)
         .expect("it is built in")
         .expect("it is valid")
@@ -134,8 +134,8 @@ fn shut_down_leader(scenario: &Scenario) -> Vec<Reading> {
     readings
 }
 
-/// The faulty node keeps its role. A Byzantine one tells whatever lie suits the protocol, and a log has
-/// no outcome to invert.
+/// The faulty node keeps its role. A Byzantine one tells whatever lie suits the protocol, and a log
+/// has no outcome to invert.
 fn switch_protocol(scenario: &Scenario, protocol: &str) -> Vec<Reading> {
     let lies = scenario.faults.iter().any(|planned| matches!(planned.fault, FaultSpec::Lie { .. }));
     let lie = r#", faults = [(id: "values", at: "2s", fault: Equivocate(nodes: Node("n1"), second: Node("n4")))]"#;
@@ -174,8 +174,8 @@ struct Measure {
     deadline: Span,
 }
 
-/// Whether the store still serves, with the deadline of the tolerance table. Reads do not count, because
-/// a blocked commit protocol still answers some.
+/// Whether the store still serves, with the deadline of the tolerance table. Reads do not count,
+/// because a blocked commit protocol still answers some.
 const SERVING: Measure = Measure { from: SETTLED, only_writes: true, deadline: Span::secs(1) };
 
 /// Returns the share of the requests that succeed on time, or 0 if the run is unsafe.
@@ -300,7 +300,7 @@ fn an_exam_that_was_left_before_it_grew_still_asks_every_decision() {
     };
     let (mut tutor, mut run) = Tutor::begin(former, LessonProgress::default());
     play(&mut tutor, &mut run, 4);
-    let (mut tutor, mut run) = Tutor::resume(exam, tutor.progress(&run));
+    let (mut tutor, mut run) = Tutor::resume(exam, tutor.progress());
     play(&mut tutor, &mut run, usize::MAX);
     assert_eq!(tutor.halves().questions.asked, 11);
 }

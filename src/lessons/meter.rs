@@ -4,9 +4,9 @@
 //! work. Progress is counted in *beats*, the pages of a lesson, and in simulated time within a
 //! beat.
 //!
-//! Work is *stoppable* from its first call of `must_stop` until it calls `commit`. A request to stop
-//! is accepted only in between, and then makes `commit` fail. The screen therefore never offers a
-//! stop that would not happen.
+//! Work is *stoppable* from its first call of `must_stop` until it calls `commit`. A request to
+//! stop is accepted only in between, and then makes `commit` fail. The screen therefore never
+//! offers a stop that would not happen.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -81,7 +81,8 @@ impl Meter {
     /// Returns whether the work must be abandoned. Its result is then incomplete.
     ///
     /// The simulating thread polls this. The call acknowledges a pending request to stop, which
-    /// [`Meter::has_stopped`] reports from then on. Work that polls must end with [`Meter::commit`].
+    /// [`Meter::has_stopped`] reports from then on. Work that polls must end with
+    /// [`Meter::commit`].
     pub fn must_stop(&self) -> bool {
         let mut stop = self.stop();
         stop.is_possible = true;

@@ -4,9 +4,10 @@
 //! There are two kinds, and a `LessonFile` holds either:
 //!
 //! - A *lesson* explains an idea, with a picture for each sentence. `course` has all of it.
-//! - An *exercise* lets the learner inject any fault, and judges the run. Tasks, reviews and the exam
-//!   are exercises. `format` defines one, `validate` and `lint` check it, and `conditions` evaluates
-//!   its goals. `tutor` leads the learner through it, and produces a `page_content` for display.
+//! - An *exercise* lets the learner inject any fault, and judges the run. Tasks, reviews and the
+//!   exam are exercises. `format` defines one, `validate` and `lint` check it, and `conditions`
+//!   evaluates its goals. `tutor` leads the learner through it, and produces a `page_content` for
+//!   display.
 //!
 //! `progress` stores the answers to both.
 //!
@@ -45,7 +46,7 @@ pub(crate) use builtin::{
 };
 pub use conditions::predicate::Predicate;
 pub use conditions::{Match, PredicateContext};
-pub use format::{Lesson, LessonStep};
+pub use format::{Exercise, ExerciseStep};
 pub use lint::autoplay::{Choices, Transcript, play};
 pub use lint::lint;
 pub(crate) use page_content::Offer;

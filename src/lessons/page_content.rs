@@ -1,7 +1,7 @@
-//! The content of a lesson page, as plain data for both the TUI and text output.
+//! The content of an exercise page, as plain data for both the TUI and text output.
 //!
 //! A [`Page`] is a list of [`Block`]s to read and of [`Offer`]s, the keys that the learner can
-//! press. Each key sends an [`Input`] to the lesson. [`Page::plain`] prints a page like this:
+//! press. Each key sends an [`Input`] to the exercise. [`Page::plain`] prints a page like this:
 //!
 //! ```text
 //! Crash-stop (2/5, check)          title, step number and kind of step
@@ -18,16 +18,16 @@ use itertools::Itertools;
 
 use crate::sim::{EventId, Instant};
 
-/// A page of a lesson.
+/// A page of an exercise.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Page {
-    /// The lesson's title.
+    /// The exercise's title.
     pub title: String,
-    /// Number of the current lesson step, starting at 1.
+    /// Number of the current exercise step, starting at 1.
     pub step_number: usize,
-    /// Total number of steps in the lesson.
+    /// Total number of steps in the exercise.
     pub step_count: usize,
-    /// Label for the kind of lesson step, such as `predict` or `watch`.
+    /// Label for the kind of exercise step, such as `predict` or `watch`.
     pub kind: &'static str,
     /// The content, from top to bottom.
     pub blocks: Vec<Block>,
@@ -40,7 +40,7 @@ pub struct Page {
 /// An action that is available to the learner.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
-    /// The input that the lesson runner receives when the learner takes this action.
+    /// The input that the exercise runner receives when the learner takes this action.
     pub input: Input,
     /// The default key binding, such as `enter` or `1-4`.
     pub key: String,
@@ -91,15 +91,6 @@ pub enum Block {
         /// Description of the trace event that this block shows.
         text: String,
     },
-    /// The learner's prediction next to the observed outcome.
-    Sides {
-        /// The learner's prediction and how confident they were.
-        predicted: String,
-        /// What actually happened in the run, shown next to the learner's prediction.
-        seen: String,
-        /// Whether the prediction matches the outcome, or `None` if the learner made no prediction.
-        agree: Option<bool>,
-    },
     /// Feedback on an answer.
     Reply {
         /// The kind of feedback: it confirms a correct answer, refutes a wrong one, reveals the
@@ -118,17 +109,10 @@ pub enum Block {
         of: usize,
         text: String,
     },
-    /// Parallel timelines of several runs. Each ends at an event chosen by the lesson, to compare
+    /// Parallel timelines of several runs. Each ends at an event chosen by the exercise, to compare
     /// when it occurs in each run.
     Lanes(Vec<Lane>),
-    /// A summary of the learner's answers in this lesson and the actual outcomes.
-    AnswerSummary {
-        /// One row per question.
-        rows: Vec<Row>,
-        /// The quiz score, as (correct answers, total questions).
-        checked: Option<(usize, usize)>,
-    },
-    /// A citation of one of the lesson's sources.
+    /// A citation of one of the exercise's sources.
     Source(String),
     /// Short answer options, numbered from 1 and laid out several to a line.
     Options(Vec<String>),
@@ -146,21 +130,6 @@ pub struct Lane {
     pub ends: Option<(Instant, String)>,
 }
 
-/// One question in the summary of the learner's answers.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Row {
-    /// A short label for the question.
-    pub about: String,
-    /// The learner's answer.
-    pub answer: String,
-    /// How confident the learner was, such as `fairly sure`.
-    pub confidence: &'static str,
-    /// The correct answer.
-    pub correct_answer: String,
-    /// Whether the learner's answer was correct.
-    pub right: bool,
-}
-
 /// The kind of feedback on an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reply {
@@ -170,8 +139,6 @@ pub enum Reply {
     Wrong,
     /// Reveals the correct answer, which the learner did not give.
     Revealed,
-    /// Explains the correct answer, whatever the learner chose.
-    Why,
 }
 
 impl Reply {
@@ -180,7 +147,6 @@ impl Reply {
         match self {
             Reply::Right => "✓ Correct.",
             Reply::Wrong => "✗ Not correct.",
-            Reply::Why => "",
             Reply::Revealed => "The right answer:",
         }
     }
@@ -202,16 +168,6 @@ pub enum OptionState {
 }
 
 impl OptionState {
-    /// Returns the symbol that is shown with [`OptionState::label`].
-    pub const fn glyph(self) -> char {
-        match self {
-            OptionState::Open | OptionState::Other => '○',
-            OptionState::Chosen => '●',
-            OptionState::Right => '✓',
-            OptionState::Wrong => '✗',
-        }
-    }
-
     /// Returns the text shown next to an answer option, such as "your answer". It is empty for
     /// `Open` and `Other`.
     pub const fn label(self) -> &'static str {
@@ -225,7 +181,7 @@ impl OptionState {
 }
 
 impl Page {
-    /// Returns the number of the current lesson step, starting at 1.
+    /// Returns the number of the current exercise step, starting at 1.
     pub(crate) const fn step_number(&self) -> usize {
         self.step_number
     }
@@ -289,7 +245,7 @@ impl Block {
                 word => format!("  {digit}  {text} [{word}]"),
             },
             Block::Probe { letter, label, found } => {
-                let found = found.as_ref().map_or_else(String::new, |found| format!(": {found}"));
+                let found = found.as_ref().map_or_default(|found| format!(": {found}"));
                 format!("  {letter}  {label}{found}")
             }
             Block::Confidence => HOW_SURE.to_owned(),
@@ -298,20 +254,9 @@ impl Block {
                 format!("[{}] {text}", if *done { "done" } else { "to do" })
             }
             Block::Event { record, at, text } => format!("  {at} {record}  {text}"),
-            Block::Sides { predicted, seen, agree } => {
-                let word = agreement(*agree);
-                format!("Predicted: {predicted}\nSeen:      {seen}\n           {word}")
-            }
             Block::Reply { to, text, .. } => format!("{} {text}", to.prefix()).trim().to_owned(),
             Block::Hint { number, of, text } => format!("Hint {number} of {of}: {text}"),
             Block::Lanes(lanes) => lanes.iter().map(Lane::plain).join("\n"),
-            Block::AnswerSummary { rows, checked } => {
-                let mut lines: Vec<String> = rows.iter().map(Row::plain).collect();
-                if let Some((correct, total)) = checked {
-                    lines.push(format!("Check: {correct} of {total}"));
-                }
-                lines.join("\n")
-            }
             Block::Options(options) => {
                 (1..).zip(options).map(|(digit, text)| format!("  {digit} {text}")).join("")
             }
@@ -329,14 +274,6 @@ impl Lane {
     }
 }
 
-impl Row {
-    fn plain(&self) -> String {
-        let Row { about: question, answer: prediction, confidence, correct_answer: result, .. } =
-            self;
-        format!("{question}: you predicted \"{prediction}\" ({confidence}); the result: {result}")
-    }
-}
-
 /// The value of `Page::kind` while the learner has left the lesson to experiment freely with the
 /// run.
 pub const FREE_PLAY: &str = "free play";
@@ -344,9 +281,7 @@ pub const FREE_PLAY: &str = "free play";
 pub const HOW_SURE: &str = "How sure are you? 1 a guess, 2 fairly sure, 3 certain";
 /// The prompt that asks learners to justify their answer. It may follow the confidence prompt.
 pub const WHY: &str = "Why? Type one line, or leave it empty.";
-/// The label shown before the misconception that explains a wrong answer.
-pub const IDEA: &str = "You assumed:";
-/// The text shown on a run's timeline if the event that the lesson looks for has not occurred in
+/// The text shown on a run's timeline if the event that the exercise looks for has not occurred in
 /// that run.
 pub const NONE_SO_FAR: &str = "none so far";
 
@@ -368,7 +303,7 @@ pub const fn sureness(confidence: u8) -> &'static str {
     }
 }
 
-/// A learner's input during a lesson.
+/// A learner's input during an exercise.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
     /// A digit key, which selects an answer and then a confidence level.
@@ -385,12 +320,12 @@ pub enum Input {
     Reason(String),
     /// Undoes the selection of an answer, or returns to the start of the previous step.
     Back,
-    /// Returns to the start of the lesson step with this index.
+    /// Returns to the start of the exercise step with this index.
     Goto(usize),
-    /// Restarts the current lesson step.
+    /// Restarts the current exercise step.
     Restart,
-    /// Leaves the lesson so that the learner can experiment freely with the run, or returns to the
-    /// lesson.
+    /// Leaves the exercise so that the learner can experiment freely with the run, or returns to
+    /// the exercise.
     FreePlay,
 }
 

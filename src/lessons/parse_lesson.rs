@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::course::CourseLesson;
-use super::format::Lesson;
+use super::course::Lesson;
+use super::format::Exercise;
 use super::{course, validate, version};
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::revisions;
@@ -13,9 +13,9 @@ use crate::lab::{Problem, Report, read_ron};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LessonFile {
     /// A lesson, in which each sentence comes with a picture of a run.
-    Lesson(Arc<CourseLesson>),
+    Lesson(Arc<Lesson>),
     /// A task, a quiz or an exam, in which the learner may inject any fault.
-    Exercise(Box<Lesson>),
+    Exercise(Box<Exercise>),
 }
 
 impl LessonFile {
@@ -34,7 +34,7 @@ impl LessonFile {
         }
     }
 
-    pub fn into_exercise(self) -> Option<Lesson> {
+    pub fn into_exercise(self) -> Option<Exercise> {
         if let LessonFile::Exercise(exercise) = self { Some(*exercise) } else { None }
     }
 }
@@ -66,26 +66,26 @@ pub(super) fn read_with_problems(
         Some(problem) => problem.report(name, text),
         None => parse_error,
     };
-    if version::is_course_lesson(text) {
+    if version::is_lesson(text) {
         let lesson = course::read(name, text).map_err(prefer_version_error)?;
         return Ok((LessonFile::Lesson(Arc::new(lesson)), Vec::new()));
     }
 
-    let mut lesson: Lesson = read_ron(name, text).map_err(prefer_version_error)?;
+    let mut lesson: Exercise = read_ron(name, text).map_err(prefer_version_error)?;
     resolve_scenarios(&mut lesson).map_err(|problem| problem.report(name, text))?;
-    let problems = validate::validate_lesson(&lesson);
+    let problems = validate::validate_exercise(&lesson);
     Ok((LessonFile::Exercise(Box::new(lesson)), problems))
 }
 
 /// Loads the scenarios that the lesson and its questions refer to by name.
-fn resolve_scenarios(lesson: &mut Lesson) -> Result<(), Problem> {
-    lesson.scenario.put_in_place(&[Field("scenario"), Item(0)])?;
+fn resolve_scenarios(lesson: &mut Exercise) -> Result<(), Problem> {
+    lesson.scenario.resolve(&[Field("scenario"), Item(0)])?;
     for (index, step) in lesson.steps.iter_mut().enumerate() {
         if let Some(scene) = step.scene_mut()
             && let Some(scenario) = &mut scene.scenario
         {
             let path = [Field("steps"), Item(index), Field("scene"), Field("scenario"), Item(0)];
-            scenario.put_in_place(&path)?;
+            scenario.resolve(&path)?;
         }
     }
     Ok(())

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use super::builtin::{course_lessons, index_in_course, name_at};
-use super::format::{Lesson, LessonStep};
+use super::format::{Exercise, ExerciseStep};
 use super::glossary::{self, See};
 use super::progress::review_schedule::{Due, INTERVAL_DAYS_MAX};
 use super::tutor::spaced_review::{Card, built_in};
@@ -54,8 +54,8 @@ struct DueAnswer {
 }
 
 /// Returns the question bank.
-pub(crate) fn bank() -> &'static Lesson {
-    static PARSED: OnceLock<Lesson> = OnceLock::new();
+pub(crate) fn bank() -> &'static Exercise {
+    static PARSED: OnceLock<Exercise> = OnceLock::new();
     PARSED.get_or_init(|| {
         let file = read_lesson("review.ron", BANK).ok();
         file.and_then(super::LessonFile::into_exercise).expect("a test checks the bank")
@@ -89,7 +89,7 @@ pub(crate) fn next_day(saved: &Saved, today: u32) -> Option<u32> {
 }
 
 /// Lists the bank's questions about a lesson.
-pub(super) fn questions(lesson: &str) -> impl Iterator<Item = &'static LessonStep> {
+pub(super) fn questions(lesson: &str) -> impl Iterator<Item = &'static ExerciseStep> {
     bank().steps().iter().filter(move |step| step.recommended_lesson() == Some(lesson))
 }
 
@@ -111,14 +111,14 @@ fn due_answers(saved: &Saved, today: u32) -> Vec<DueAnswer> {
 fn least_recent_question(saved: &Saved, lesson: &str) -> Option<&'static str> {
     // The due day minus the interval is the day of the last review. A question that was never asked
     // gets `None`, which sorts first.
-    let last_asked_day = |question: &&LessonStep| {
+    let last_asked_day = |question: &&ExerciseStep| {
         schedule_of(saved, question).map(|due| due.day.saturating_sub(due.interval_days))
     };
-    questions(lesson).min_by_key(last_asked_day).map(LessonStep::name)
+    questions(lesson).min_by_key(last_asked_day).map(ExerciseStep::name)
 }
 
 /// Returns the schedule of one of the bank's questions, if it has been asked.
-fn schedule_of(saved: &Saved, question: &LessonStep) -> Option<Due> {
+fn schedule_of(saved: &Saved, question: &ExerciseStep) -> Option<Due> {
     saved.get(EXAM)?.due.get(question.name()).copied()
 }
 
@@ -149,7 +149,7 @@ fn lesson_about(source: &'static str, question: &str) -> Option<&'static str> {
     }
 
     // An exercise belongs to the lesson that teaches one of its glossary terms.
-    let LessonStep::End(end) = steps.last()? else { return None };
+    let ExerciseStep::End(end) = steps.last()? else { return None };
     end.terms.iter().find_map(|term| match &glossary::find(term)?.see {
         See::Lesson(lesson) => index_in_course(lesson).map(name_at),
         See::Scenario(_) => None,

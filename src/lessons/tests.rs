@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::course::CourseLesson;
+use super::course::Lesson;
 use super::format::diagrams_and_metrics::Picture;
 use super::*;
 
@@ -12,14 +12,14 @@ fn all() -> impl Iterator<Item = (&'static str, LessonFile)> {
     LESSONS.iter().map(move |(name, text)| (*name, read(name, text)))
 }
 
-fn lessons() -> impl Iterator<Item = (&'static str, Arc<CourseLesson>)> {
+fn lessons() -> impl Iterator<Item = (&'static str, Arc<Lesson>)> {
     all().take(COURSE).map(|(name, file)| match file {
         LessonFile::Lesson(lesson) => (name, lesson),
         LessonFile::Exercise(_) => panic!("{name} is in the course"),
     })
 }
 
-fn exercises() -> impl Iterator<Item = (&'static str, Lesson)> {
+fn exercises() -> impl Iterator<Item = (&'static str, Exercise)> {
     all().skip(COURSE).map(|(name, file)| (name, file.into_exercise().expect(name)))
 }
 
@@ -44,7 +44,7 @@ fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
         assert!(lesson.takeaway.is_some() && !lesson.glossary_terms().is_empty(), "{name}");
     }
     for (name, lesson) in exercises().filter(|(name, _)| *name != EXAM) {
-        let Some(LessonStep::End(end)) = lesson.steps.last() else { panic!("{name} has no End") };
+        let Some(ExerciseStep::End(end)) = lesson.steps.last() else { panic!("{name} has no End") };
         assert!(lesson.is_strict(), "{name}");
         assert!(end.takeaway.is_some() && !end.terms.is_empty(), "{name}");
         let unknown = end.terms.iter().filter(|term| glossary::find(term).is_none());
@@ -63,7 +63,7 @@ fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
 fn comparisons_show_a_quantity_or_what_each_node_knows() {
     for (name, lesson) in exercises() {
         for step in &lesson.steps {
-            if let LessonStep::Compare(compare) = step {
+            if let ExerciseStep::Compare(compare) = step {
                 let has_diagram = compare.picture == Some(Picture::Protocol);
                 assert!(
                     compare.hide.is_some() || has_diagram || !compare.measures.is_empty(),

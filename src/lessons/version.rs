@@ -1,8 +1,8 @@
-//! Tells which format a lesson file has, and explains a `version` that does not match it.
+//! Tells a lesson (`version: 3`) from an exercise (version 1 or 2), and explains a `version` that
+//! does not match the file.
 //!
-//! Everything here inspects the source text, because the file may not deserialise. A file lists its
-//! steps under `beats`. A step of version 3 is recognised by its own `beats` or its `cast` field,
-//! and a step of version 1 or 2 by its `name`.
+//! Everything here inspects the source text, because the file may not deserialise. A lesson's step
+//! is recognised by its `beats` or its `cast` field, and an exercise's by its `name`.
 
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
@@ -13,7 +13,7 @@ fn declared_version(text: &str) -> Option<&str> {
     has_field(text, "version").then(|| &text[locate(text, &[Field("version")])])
 }
 
-pub(super) fn is_course_lesson(text: &str) -> bool {
+pub(super) fn is_lesson(text: &str) -> bool {
     declared_version(text) == Some("3")
 }
 

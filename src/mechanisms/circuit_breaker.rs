@@ -8,9 +8,9 @@
 //! gobreaker, a result counts only if the circuit has not changed state since the attempt began. To
 //! detect that, a *generation* number counts the changes, and each permit records it.
 //!
-//! Clients call `admit` before an attempt and `finish` after it. These build on `start_attempt`, `succeeded`
-//! and `failed`, which take no permit and so cannot recognise a late result. `decision` only looks,
-//! and changes nothing.
+//! Clients call `admit` before an attempt and `finish` after it. These build on `start_attempt`,
+//! `succeeded` and `failed`, which take no permit and so cannot recognise a late result. `decision`
+//! only looks, and changes nothing.
 
 use serde::{Deserialize, Serialize};
 

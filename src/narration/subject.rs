@@ -89,7 +89,8 @@ impl Subject {
         }
     }
 
-    /// Returns the finding with the property of `default` that best matches the steps or the screen.
+    /// Returns the finding with the property of `default` that best matches the steps or the
+    /// screen.
     fn most_relevant(
         &self,
         session: &Session,

@@ -292,11 +292,6 @@ pub trait Oracle: Send + Sync + Debug {
     fn severity(&self) -> Severity {
         self.kind().grade
     }
-
-    /// Returns a one-sentence statement of the property, with its source.
-    fn statement(&self) -> &'static str {
-        self.kind().says
-    }
 }
 
 /// The catalogue of oracles, in the order in which they receive each record. Oracles for internal

@@ -77,7 +77,8 @@ pub(crate) struct Facts {
     pub contents: ReadContents,
     /// Returns what a node has in its log and on its disk.
     pub storage: fn(&Moment<'_>, u16) -> Option<Storage>,
-    /// Returns the round that a node is in, with its name, if `NodeStatus::epoch` is something else.
+    /// Returns the round that a node is in, with its name, if `NodeStatus::epoch` is something
+    /// else.
     pub epoch: fn(&Moment<'_>, u16) -> Option<(&'static str, u64)>,
     /// Returns whether a node has applied a transaction's outcome, but not yet synced it to disk.
     pub is_saving_outcome: fn(&Moment<'_>, u16, CallId) -> bool,
@@ -354,11 +355,6 @@ impl Quorum {
             Phase::Query => to_query,
             Phase::Store => to_store,
         }
-    }
-
-    /// Returns how many voters may be unreachable while writes still commit.
-    pub(crate) fn spare(&self) -> usize {
-        self.voters.len().saturating_sub(self.needed)
     }
 }
 

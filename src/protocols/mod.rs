@@ -8,8 +8,7 @@
 //! Each protocol declares its `Facts`, such as its quorum, and can describe its state as plain data
 //! in `diagram.rs`. A service graph is an ordinary protocol, `mesh`.
 //!
-//! `ProtocolSpec` is part of the stable API, so a new variant would be a breaking change.
-//! CONTRIBUTING.md says how to add a custom protocol without one.
+//! CONTRIBUTING.md says how to add a protocol.
 
 pub mod byzantine_generals;
 pub mod common;
@@ -192,17 +191,6 @@ pub static PROTOCOLS: &[&Entry] = &[
 /// Looks up a protocol by name or alias.
 pub fn find(name: &str) -> Option<&'static Entry> {
     PROTOCOLS.iter().copied().find(|entry| entry.name == name || entry.aliases.contains(&name))
-}
-
-/// Looks up a protocol by name or alias.
-///
-/// # Errors
-/// Fails if there is no such protocol. The message lists the valid names.
-pub fn named(name: &str) -> Result<&'static Entry, String> {
-    find(name).ok_or_else(|| {
-        let names: Vec<&str> = PROTOCOLS.iter().map(|entry| entry.name).collect();
-        format!("there is no protocol `{name}`; expected one of {}", names.join(", "))
-    })
 }
 
 /// A validation error in a protocol's settings.

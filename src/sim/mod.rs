@@ -53,8 +53,8 @@ pub use client::{
 };
 pub use dyn_world::Sim;
 pub use injection::fault_primitive::{
-    Content, CorruptionSite, Direction, DiskFault, FaultId, FaultPrimitive, Input, Lie,
-    NodeSelector, Of, Plan, StartCondition, TimedInput,
+    Content, CorruptionSite, Direction, DiskFault, DomainSelector, FaultId, FaultPrimitive, Input,
+    Lie, NodeSelector, Plan, StartCondition, TimedInput,
 };
 pub use injection::trigger::{Choice, Trigger, TriggerEvent};
 pub use kernel::faults::misconfiguration::Setting;

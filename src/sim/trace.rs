@@ -119,8 +119,6 @@ pub enum DropReason {
     Shed,
     /// The request's deadline passed while it was queued.
     Expired,
-    /// The sender crashed before syncing the writes that had to precede the message.
-    Unsent,
     /// The receiver's checksum detected corruption in transit.
     Checksum,
     /// The sender or the receiver has taken its network links down.

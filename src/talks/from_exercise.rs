@@ -4,12 +4,12 @@ use super::{Answer, Excerpt, Figure, Question, Run, Slide, Talk};
 use crate::lab::Session;
 use crate::lessons::format::ScenarioRef;
 use crate::lessons::format::text_placeholders::PlaceholderValues;
-use crate::lessons::{Input, Lesson, LessonProgress, LessonStep as Step, Tutor, format};
+use crate::lessons::{Exercise, ExerciseStep as Step, Input, LessonProgress, Tutor, format};
 use crate::sim::Span;
 
 /// Shows the run before and after each question. Tasks between
 /// the questions are completed with their first solution.
-pub(super) fn of_exercise(exercise: &Lesson) -> Talk {
+pub(super) fn of_exercise(exercise: &Exercise) -> Talk {
     let mut talk = Talk::new(exercise.title.clone(), exercise.goal.clone());
     talk.sources.clone_from(&exercise.sources);
 
@@ -33,8 +33,8 @@ pub(super) fn of_exercise(exercise: &Lesson) -> Talk {
             });
         }
 
-        // Advance the exercise without a learner. `Input::Skip` applies the solution if the step is a
-        // task, and fast-forwards if the run is playing.
+        // Advance the exercise without a learner. `Input::Skip` applies the solution if the step is
+        // a task, and fast-forwards if the run is playing.
         let _ = tutor.step(&mut session, Input::Skip);
         latest_session = session.clone();
         // If skipping did not end the exercise step, move on to the next one.

@@ -10,7 +10,7 @@ use super::{Answer, Figure, Question, Slide, Talk, from_exercise};
 use crate::lessons::LessonFile;
 use crate::lessons::course::format::{Beat, Member};
 use crate::lessons::course::player::Player;
-use crate::lessons::course::{CourseLesson, markup};
+use crate::lessons::course::{Lesson, markup};
 use crate::sim::Span;
 
 /// The speaking time of a slide without a poll.
@@ -30,7 +30,7 @@ pub fn of_lesson(file: &LessonFile) -> Talk {
 }
 
 /// Plays and converts every beat. Only playing a task shows which of its actions solves it.
-fn convert_beats(lesson: &Arc<CourseLesson>) -> Vec<Slide> {
+fn convert_beats(lesson: &Arc<Lesson>) -> Vec<Slide> {
     let mut beats = Vec::new();
     Player::visit_all(Arc::clone(lesson), &mut |player, outcomes| {
         // Skip a beat whose picture includes a dashboard, which is too small for a lecture hall.

@@ -1,12 +1,13 @@
-//! Talks: lectures defined in files, in which every step is reproducible.
+//! Talks: lectures defined in files, in which every slide is reproducible.
 //!
 //! A `Talk` is a list of `Slide`s, each with a `Figure`. It is read from a `file`, or made from a
-//! lesson, an exercise, a script, a replay or an incident. `navigation` moves between its slides, and
-//! `cast` plays their pictures. The rest is about the audience's votes, the state that is saved for
-//! the notes window, and homework.
+//! lesson, an exercise, a script, a replay or an incident. `navigation` moves between its slides,
+//! and `cast` plays their pictures. The rest is about the audience's votes, the state that is saved
+//! for the notes window, and homework.
 //!
 //! Non-goals: clocks, file I/O, key handling, drawing and scripted outcomes. The simulation
-//! determines what happens, and a rehearsal reports slides whose outcome differs from what they say.
+//! determines what happens, and a rehearsal reports slides whose outcome differs from what they
+//! say.
 //!
 //! To add a talk, put a file in `assets/talks` and list it in `TALKS`.
 
@@ -14,7 +15,7 @@ pub mod audience_votes;
 pub(crate) mod cast;
 #[cfg(feature = "terminal")]
 pub(crate) mod exercises;
-mod file;
+pub(crate) mod file;
 mod from_exercise;
 #[cfg(feature = "terminal")]
 pub(crate) mod from_incident;

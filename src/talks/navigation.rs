@@ -1,7 +1,7 @@
 //! Positions in a talk, and how to bring a run to any of them deterministically.
 //!
-//! A position at which the talk pauses is a *stop*. A talk of two slides, of which the second asks a
-//! question, has these stops:
+//! A position at which the talk pauses is a *stop*. A talk of two slides, of which the second asks
+//! a question, has these stops:
 //!
 //! | Stop | The audience sees |
 //! |---|---|
@@ -22,43 +22,43 @@ pub enum Phase {
     /// The title slide, shown before the first slide.
     Title,
     /// Paused at the start of the slide, where a question may be asked.
-    StepStart,
+    SlideStart,
     /// The talk is paused at the end of the slide, after the slide's commands were applied.
-    StepEnd,
+    SlideEnd,
 }
 
 /// A position in a talk at which the run is paused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TalkPosition {
     /// Index of the slide in the talk.
-    pub step_index: usize,
+    pub slide: usize,
     pub phase: Phase,
 }
 
 impl TalkPosition {
     /// The title slide.
-    pub const TITLE: TalkPosition = TalkPosition { step_index: 0, phase: Phase::Title };
+    pub const TITLE: TalkPosition = TalkPosition { slide: 0, phase: Phase::Title };
 
     /// Returns the position at the start of the slide with the given index.
-    pub const fn step_start(slide: usize) -> TalkPosition {
-        TalkPosition { step_index: slide, phase: Phase::StepStart }
+    pub const fn slide_start(slide: usize) -> TalkPosition {
+        TalkPosition { slide, phase: Phase::SlideStart }
     }
 
     /// Returns the position at the end of the slide with the given index.
-    pub const fn step_end(slide: usize) -> TalkPosition {
-        TalkPosition { step_index: slide, phase: Phase::StepEnd }
+    pub const fn slide_end(slide: usize) -> TalkPosition {
+        TalkPosition { slide, phase: Phase::SlideEnd }
     }
 
     pub(crate) const fn is_title(self) -> bool {
         matches!(self.phase, Phase::Title)
     }
 
-    pub(crate) const fn is_step_start(self) -> bool {
-        matches!(self.phase, Phase::StepStart)
+    pub(crate) const fn is_slide_start(self) -> bool {
+        matches!(self.phase, Phase::SlideStart)
     }
 
-    pub(crate) const fn is_step_end(self) -> bool {
-        matches!(self.phase, Phase::StepEnd)
+    pub(crate) const fn is_slide_end(self) -> bool {
+        matches!(self.phase, Phase::SlideEnd)
     }
 }
 
@@ -68,15 +68,15 @@ impl Talk {
     pub fn stops(&self) -> impl DoubleEndedIterator<Item = TalkPosition> {
         let title = (!self.slides.is_empty()).then_some(TalkPosition::TITLE);
         let slides = self.slides.iter().enumerate().flat_map(|(index, slide)| {
-            let question = slide.poll.is_some().then_some(TalkPosition::step_start(index));
-            [question, Some(TalkPosition::step_end(index))]
+            let question = slide.poll.is_some().then_some(TalkPosition::slide_start(index));
+            [question, Some(TalkPosition::slide_end(index))]
         });
         std::iter::once(title).chain(slides).flatten()
     }
 
     /// Returns the first position of the slide with this number, counting from 1.
     pub(crate) fn numbered(&self, number: usize) -> Result<TalkPosition, String> {
-        let found = self.stops().find(|stop| !stop.is_title() && stop.step_index + 1 == number);
+        let found = self.stops().find(|stop| !stop.is_title() && stop.slide + 1 == number);
         found.ok_or_else(|| {
             format!("the talk has no step {number}; expected 1 to {}", self.slides.len())
         })
@@ -94,23 +94,23 @@ impl Talk {
 
     /// Returns the virtual time of the run at a position in the talk.
     pub fn time_at(&self, stop: TalkPosition) -> Instant {
-        let Some(excerpt) = self.slides[stop.step_index].figure.excerpt() else {
+        let Some(excerpt) = self.slides[stop.slide].figure.excerpt() else {
             return Instant::ZERO;
         };
-        Instant(if stop.is_step_end() { excerpt.end().0 } else { excerpt.at.0 })
+        Instant(if stop.is_slide_end() { excerpt.end().0 } else { excerpt.at.0 })
     }
 
-    /// Returns the commands that have been applied to an excerpt's run when the talk reaches `stop`.
-    /// If a slide has several commands, they are one microsecond apart, because two user commands
-    /// cannot have the same time.
+    /// Returns the commands that have been applied to an excerpt's run when the talk reaches
+    /// `stop`. If a slide has several commands, they are one microsecond apart, because two user
+    /// commands cannot have the same time.
     pub(crate) fn commands_until(&self, stop: TalkPosition) -> Vec<TimedCommand> {
-        let Some(run) = self.run_of(&self.slides[stop.step_index]) else { return Vec::new() };
+        let Some(run) = self.run_of(&self.slides[stop.slide]) else { return Vec::new() };
         let now_us = self.time_at(stop).0;
         let mut commands: Vec<_> =
             run.commands.iter().filter(|(at_us, _)| *at_us <= now_us).cloned().collect();
 
         // Add the commands of the earlier slides of this run, and of this slide if it has ended.
-        let played = if stop.is_step_end() { stop.step_index + 1 } else { stop.step_index };
+        let played = if stop.is_slide_end() { stop.slide + 1 } else { stop.slide };
         for (_, excerpt) in self.excerpts_of(&run.name, played) {
             let times_us = excerpt.at.0 + 1..;
             commands.extend(times_us.zip(excerpt.actions.iter().cloned()));
@@ -121,7 +121,7 @@ impl Talk {
     /// Simulates a slide's run up to a position in the talk. To continue an excerpt instead of
     /// starting from time zero, pass its run at an earlier position as `earlier`.
     pub fn simulate_to(&self, stop: TalkPosition, earlier: Option<Session>) -> Session {
-        let Some(run) = self.run_of(&self.slides[stop.step_index]) else {
+        let Some(run) = self.run_of(&self.slides[stop.slide]) else {
             return self
                 .cast_player()
                 .expect("a slide without a run has a cast")
@@ -137,7 +137,7 @@ impl Talk {
         let already_applied = session.commands().len();
         let remaining = commands.get(already_applied..).unwrap_or_default();
         let destination = Start { at_us: self.time_at(stop).0, ..Start::default() };
-        checkpoint::go_on(&mut session, remaining, destination);
+        checkpoint::continue_to(&mut session, remaining, destination);
         session
     }
 }

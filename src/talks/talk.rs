@@ -13,7 +13,7 @@ use crate::incidents::scenario_reference::ScenarioRef;
 use crate::lab::parse::source_map::Step::Field;
 use crate::lab::scenario::overrides;
 use crate::lab::{Homework, Problem, RunCommand, Scenario};
-use crate::lessons::course::CourseLesson;
+use crate::lessons::course::Lesson;
 use crate::lessons::progress::checkpoint::TimedCommand;
 use crate::sim::Span;
 
@@ -54,8 +54,8 @@ pub struct Talk {
 pub struct Slide {
     /// The slide's name, unique within the talk.
     pub name: String,
-    /// A word or two, such as `NO LEADER`, or nothing. It is drawn above a cast. The lab computes the
-    /// headline of an excerpt, which a rehearsal compares with this one.
+    /// A word or two, such as `NO LEADER`, or nothing. It is drawn above a cast. The lab computes
+    /// the headline of an excerpt, which a rehearsal compares with this one.
     pub headline: String,
     /// What the audience reads once the figure has played.
     pub caption: String,
@@ -112,8 +112,8 @@ pub struct Run {
     pub commands: Vec<TimedCommand>,
 }
 
-/// A run that is shown beside a slide's own. It has the same seed and the same earlier commands, but
-/// other settings, or other commands on that slide.
+/// A run that is shown beside a slide's own. It has the same seed and the same earlier commands,
+/// but other settings, or other commands on that slide.
 #[derive(Clone, Debug)]
 pub struct Variant {
     /// The label above the run.
@@ -300,7 +300,7 @@ impl Talk {
     }
 
     /// Returns the lesson that plays the talk's casts, unless a script does.
-    pub(crate) fn lesson(&self) -> Option<&Arc<CourseLesson>> {
+    pub(crate) fn lesson(&self) -> Option<&Arc<Lesson>> {
         match self.casts.as_ref()? {
             CastSource::Slides(lesson) | CastSource::Lesson(lesson) => Some(lesson),
             CastSource::Script { .. } => None,
@@ -324,7 +324,8 @@ impl Talk {
         excerpts.filter(move |(_, excerpt)| excerpt.run == run)
     }
 
-    /// Returns a copy of the talk that ends with the slide at `index`, and shows only `variant` there.
+    /// Returns a copy of the talk that ends with the slide at `index`, and shows only `variant`
+    /// there.
     pub(crate) fn with_variant(&self, index: usize, variant: &Variant) -> Result<Talk, Problem> {
         let mut talk = self.clone();
         talk.slides.truncate(index + 1);

@@ -16,7 +16,7 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
         return Ok(());
     };
     let scenario = run.scenario();
-    let start = TalkPosition::step_start(index);
+    let start = TalkPosition::slide_start(index);
     let mut earlier: Vec<RunCommand> =
         talk.commands_until(start).into_iter().map(|(_, command)| command).collect();
 
@@ -55,7 +55,7 @@ pub(super) fn check_commands(talk: &Talk, index: usize) -> Checked {
 
 /// Simulates a step's run until just before the step's command at `position`.
 fn run_to_command(talk: &Talk, step_index: usize, excerpt: &Excerpt, position: usize) -> Session {
-    let mut session = talk.simulate_to(TalkPosition::step_start(step_index), None);
+    let mut session = talk.simulate_to(TalkPosition::slide_start(step_index), None);
     for command in &excerpt.actions[..position] {
         _ = session.apply(command.clone());
     }

@@ -54,8 +54,8 @@ fn check_times(excerpt: &Excerpt, previous: Option<(&Slide, &Excerpt)>) -> Check
     require_time_for_commands(excerpt)
 }
 
-/// Requires that an excerpt does not end before it starts, and that it lasts at least 1 ms if it has
-/// commands, because they are applied just after its start.
+/// Requires that an excerpt does not end before it starts, and that it lasts at least 1 ms if it
+/// has commands, because they are applied just after its start.
 fn require_time_for_commands(excerpt: &Excerpt) -> Checked {
     let earliest_end =
         if excerpt.actions.is_empty() { excerpt.at } else { excerpt.at + Span::millis(1) };

@@ -3,8 +3,8 @@
 //! This is for long work that cannot be split into steps and has no side effects. If the
 //! `Background` is dropped, the thread runs to its end and the value is discarded.
 
+use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
@@ -14,10 +14,8 @@ pub(crate) const STACK_BYTES: usize = 8 << 20;
 const POLL_TIMEOUT: Duration = Duration::from_millis(4);
 
 /// A value that is being computed.
-///
-/// The mutex is only there to make this type `Sync`, which the public types that hold it must stay.
 #[derive(Debug)]
-pub(crate) struct Background<T>(Mutex<Receiver<T>>);
+pub(crate) struct Background<T>(Receiver<T>);
 
 impl<T: Send + 'static> Background<T> {
     pub fn start(compute: impl Fn() -> T + Send + Sync + 'static) -> Background<T> {
@@ -30,12 +28,12 @@ impl<T: Send + 'static> Background<T> {
             // The web build has no threads, so it computes the value at once.
             work();
         }
-        Background(Mutex::new(receiver))
+        Background(receiver)
     }
 
     /// Waits briefly, and returns the value if it is ready. The value is returned only once.
     pub fn poll(&mut self) -> Option<T> {
-        let receiver = self.0.get_mut().unwrap_or_else(PoisonError::into_inner);
+        let receiver = &self.0;
         // Call `try_recv` first, because `recv_timeout` needs a clock and the web build has none.
         // There, `start` has already sent the value.
         match receiver.try_recv().or_else(|_| receiver.recv_timeout(POLL_TIMEOUT)) {

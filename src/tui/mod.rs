@@ -15,12 +15,11 @@ pub mod boards;
 mod cast;
 pub(crate) mod course;
 pub(crate) mod design;
-pub mod exercise;
+mod exercise;
 pub mod export;
 pub mod home;
 pub(crate) mod incident;
 pub mod input;
-#[cfg_attr(not(test), expect(clippy::disallowed_fields, reason = "it owns the run"))]
 pub mod lab;
 mod manual;
 pub(crate) mod oncall;

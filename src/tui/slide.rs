@@ -26,7 +26,7 @@ use crate::lessons::course::format::View;
 use crate::lessons::course::markup::Phrase;
 use crate::talks::Answer;
 use crate::talks::audience_votes::answer_letter;
-use crate::talks::cast::{ChainStage, RenderedSlide};
+use crate::talks::cast::{ChainStage, RenderedCast};
 use crate::tui::cast::{FAULT_STYLE, motion};
 use crate::tui::course::figure::{self, Figure, FigureReport};
 use crate::tui::screen_context::front::Front;
@@ -56,13 +56,13 @@ const BOTTOM_MARGIN_FROM: u16 = 30;
 const POLL_ROWS: u16 = 3;
 
 /// Returns the slide that is on the screen, if there is one.
-pub(crate) fn shown<'a>(context: &Context<'a>) -> Option<(&'a Presenter, &'a RenderedSlide)> {
+pub(crate) fn shown<'a>(context: &Context<'a>) -> Option<(&'a Presenter, &'a RenderedCast)> {
     let Front::Slide(_, presenter) = context.front else { return None };
     let is_title_slide = presenter.stop.is_title();
     if is_title_slide || presenter.mode != TalkMode::Slide {
         return None;
     }
-    Some((presenter, presenter.slide.as_ref()?))
+    Some((presenter, presenter.cast.as_ref()?))
 }
 
 /// Draws the slide. Returns the picture's report, extended to the whole slide, which a rehearsal of
@@ -135,11 +135,11 @@ fn trimmed_width(row: &Spans) -> usize {
 /// Draws the talk's title and the slide's number in the first row.
 fn draw_title(presenter: &Presenter, canvas: &mut Canvas<'_>) {
     let page = canvas.area;
-    let counter = format!("{} of {}", presenter.stop.step_index + 1, presenter.talk.slides.len());
+    let counter = format!("{} of {}", presenter.stop.slide + 1, presenter.talk.slides.len());
     let counter_x = page.right().saturating_sub(counter.len() as u16);
 
     let mut row = Rect { width: counter_x.saturating_sub(page.x + 2), height: 1, ..page };
-    if let Some(slide) = &presenter.slide
+    if let Some(slide) = &presenter.cast
         && let Some(run_title) = &slide.new_run
     {
         let used = draw_new_run(run_title, row, canvas);
@@ -174,7 +174,7 @@ fn draw_toast(toast: &str, page: Rect, canvas: &mut Canvas<'_>) {
 
 /// The headline, and the sentence beside it.
 struct Heading<'a> {
-    slide: &'a RenderedSlide,
+    slide: &'a RenderedCast,
     /// The headline: several rows of block letters, or one of plain text.
     headline_rows: Vec<String>,
     /// The columns to the left of the sentence.
@@ -184,7 +184,7 @@ struct Heading<'a> {
 
 impl<'a> Heading<'a> {
     /// Lays out the heading at the top of `body`.
-    fn new(slide: &'a RenderedSlide, is_ascii: bool, body: Rect) -> Heading<'a> {
+    fn new(slide: &'a RenderedCast, is_ascii: bool, body: Rect) -> Heading<'a> {
         let headline = &slide.headline;
         let has_block_letters =
             !is_ascii && headline.chars().all(|c| c.is_ascii_alphanumeric() || c == ' ');
@@ -250,7 +250,7 @@ impl<'a> Heading<'a> {
 }
 
 /// Returns whether the slide's animation is still playing.
-fn is_moving(presenter: &Presenter, slide: &RenderedSlide) -> bool {
+fn is_moving(presenter: &Presenter, slide: &RenderedCast) -> bool {
     presenter.played_us.is_some_and(|played_us| played_us < motion::end_us(&slide.frames))
 }
 
@@ -273,7 +273,7 @@ fn bold_rows(phrase: &Phrase, pointer_styles: &[StyleRole], width: u16) -> Vec<S
 pub(crate) fn draw_picture(
     context: &Context<'_>,
     presenter: &Presenter,
-    slide: &RenderedSlide,
+    slide: &RenderedCast,
     is_at_top: bool,
     canvas: &mut Canvas<'_>,
 ) -> FigureReport {
@@ -324,14 +324,14 @@ fn draw_off_screen(
 }
 
 /// Returns the question while it is open, if it points at the picture in place of the sentence.
-fn pointing_question<'a>(presenter: &Presenter, slide: &'a RenderedSlide) -> Option<&'a Phrase> {
+fn pointing_question<'a>(presenter: &Presenter, slide: &'a RenderedCast) -> Option<&'a Phrase> {
     let question = slide.question.as_ref()?;
-    let is_open = presenter.stop.is_step_start();
+    let is_open = presenter.stop.is_slide_start();
     (is_open && !question.pointers.is_empty()).then_some(question)
 }
 
 /// Returns the number of rows to reserve below the picture.
-fn bottom_height(presenter: &Presenter, slide: &RenderedSlide, page: Rect) -> u16 {
+fn bottom_height(presenter: &Presenter, slide: &RenderedCast, page: Rect) -> u16 {
     let text_rows = bottom_rows(presenter, slide, &[], page.width).len() as u16;
     let is_poll_next = slide.stays_for_question;
     if text_rows == 0 && !is_poll_next {
@@ -344,7 +344,7 @@ fn bottom_height(presenter: &Presenter, slide: &RenderedSlide, page: Rect) -> u1
 /// Lays out the text below the picture: the poll, and then the homework.
 fn bottom_rows(
     presenter: &Presenter,
-    slide: &RenderedSlide,
+    slide: &RenderedCast,
     pointer_styles: &[StyleRole],
     width: u16,
 ) -> Vec<Spans> {
@@ -356,15 +356,15 @@ fn bottom_rows(
 /// Lays out the question and its answers, side by side if they fit.
 fn poll_rows(
     presenter: &Presenter,
-    slide: &RenderedSlide,
+    slide: &RenderedCast,
     pointer_styles: &[StyleRole],
     width: u16,
 ) -> Vec<Spans> {
-    let step = &presenter.talk.slides[presenter.stop.step_index];
+    let step = &presenter.talk.slides[presenter.stop.slide];
     let Some(question) = &slide.question else { return Vec::new() };
     let Some(poll) = &step.poll else { return Vec::new() };
 
-    let is_at_end_of_step = presenter.stop.is_step_end();
+    let is_at_end_of_step = presenter.stop.is_slide_end();
     let is_revealed = is_at_end_of_step && !is_moving(presenter, slide);
     let answers: Vec<Spans> = poll
         .answers

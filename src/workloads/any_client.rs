@@ -7,7 +7,7 @@ use crate::sim::{Address, Client, ClientEvent, ClientOutbox};
 
 /// A client or a monitor.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-#[allow(clippy::large_enum_variant, reason = "boxing a variant would change a released type")]
+#[allow(clippy::large_enum_variant, reason = "a run has few, and each is used at every event")]
 pub enum Actor {
     /// A client that reads and writes registers.
     Register(RegisterClient),

@@ -25,8 +25,8 @@ pub const RECENT_WINDOW: Span = Span::secs(2);
 pub const BASELINE_AGE_MAX: Span = Span::secs(12);
 /// Minimum number of samples needed to compute a baseline, or to compare a node with it.
 pub const SAMPLES_MIN: usize = 10;
-/// Minimum number of responses for a baseline latency. The first few may all be to the quickest kind
-/// of request, next to which every other kind would look slow for ever.
+/// Minimum number of responses for a baseline latency. The first few may all be to the quickest
+/// kind of request, next to which every other kind would look slow for ever.
 const LATENCY_SAMPLES_MIN: usize = 30;
 /// A node is anomalous if its share of failed or slow attempts exceeds the baseline by more than
 /// this many percentage points.
@@ -129,8 +129,8 @@ impl Anomaly {
 
     /// Compares each node's recent samples with the baseline and updates its status.
     pub fn evaluate(&mut self, now: Instant) {
-        while self.samples.front().is_some_and(|oldest| now.since(oldest.at) > BASELINE_AGE_MAX) {
-            self.samples.pop_front();
+        while self.samples.pop_front_if(|oldest| now.since(oldest.at) > BASELINE_AGE_MAX).is_some()
+        {
         }
         let first_recent =
             self.samples.partition_point(|received| now.since(received.at) > RECENT_WINDOW);

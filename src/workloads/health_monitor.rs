@@ -9,8 +9,8 @@
 //! pings.
 //!
 //! In each interval (`ClientTimer::Next`), the monitor probes all nodes. After enough consecutive
-//! failures, it reports the node as unhealthy (`HealthMessage::Unhealthy`) to the clients, which may then
-//! avoid it. Enough successes make the node healthy again (`HealthMessage::Healthy`).
+//! failures, it reports the node as unhealthy (`HealthMessage::Unhealthy`) to the clients, which
+//! may then avoid it. Enough successes make the node healthy again (`HealthMessage::Healthy`).
 
 use serde::{Deserialize, Serialize};
 

@@ -1,5 +1,6 @@
 //! Bounded model checking of the protocols whose steps depend on neither clocks nor randomness. The
-//! simulator's oracles check every reachable state, and must catch a broken variant of each protocol.
+//! simulator's oracles check every reachable state, and must catch a broken variant of each
+//! protocol.
 //!
 //! Each test states its bounds: the numbers of timeouts, crashes and lost messages, and the timing
 //! model. Nothing is claimed beyond them. All-to-all communication has very many interleavings, so

@@ -103,8 +103,8 @@ impl<P: Enumerable + Hash> ModelSpec<P> {
 }
 
 impl<P: Protocol + Hash> ModelSpec<P> {
-    /// Like `new`, for a protocol that reads its clock. The clock always shows zero, so the model is
-    /// exhaustive only for settings with which the time decides nothing.
+    /// Like `new`, for a protocol that reads its clock. The clock always shows zero, so the model
+    /// is exhaustive only for settings with which the time decides nothing.
     pub fn with_stopped_clock(
         protocol: P,
         nodes: u16,

@@ -62,10 +62,7 @@ impl Judge {
             let lie = Lie::Forge { kind: LieKind::Opposite, to: None };
             let primitive =
                 Arc::new(FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), lie });
-            judge.observe(&[(
-                None,
-                EventKind::PrimitiveApplied { fault: FaultId(1), primitive: primitive },
-            )]);
+            judge.observe(&[(None, EventKind::PrimitiveApplied { fault: FaultId(1), primitive })]);
         }
         judge
     }

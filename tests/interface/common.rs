@@ -36,7 +36,7 @@ pub fn former_text(name: &str) -> String {
     former_file(name).map_or_else(current, |it| std::fs::read_to_string(it).expect("it is text"))
 }
 
-pub fn former_lesson(name: &str) -> faultlab::lessons::Lesson {
+pub fn former_lesson(name: &str) -> faultlab::lessons::Exercise {
     faultlab::lessons::read_lesson(name, &former_text(name))
         .expect("it is valid")
         .into_exercise()

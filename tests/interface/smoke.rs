@@ -43,7 +43,7 @@ const PRINTING: [(&str, &str); 23] = [
     ("check raft.ron", "raft.ron: ok"),
     ("experiment split-vote --trials 2", "split vote"),
     ("glossary quorum", "majority"),
-    ("tolerance", "tolerated"),
+    ("matrix --protocol swim --seeds 1", "swim"),
     ("tolerance", "tolerated"),
     ("effects swim --seeds 1", "crash-stop"),
     ("lattice --trials 1", "Byzantine"),
@@ -134,7 +134,7 @@ fn every_protocol_runs_and_shows_a_crash_in_each_view() {
         let mut state = State::new(Start::lab(scenario, 1, &name), Options::default());
         let advance = |state: &mut State, micros| {
             let lab = state.lab.as_mut().expect("it is open");
-            lab.session.advance_to(Instant(micros), u64::MAX);
+            lab.simulate_to(Instant(micros), u64::MAX);
             lab.refresh();
             lab.snapshot
                 .nodes

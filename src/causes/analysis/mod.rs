@@ -29,7 +29,7 @@ use super::conditions::Focus;
 use super::containment::LOOK_AHEAD;
 use super::counterfactual::incremental_run::{Advance, IncrementalRun};
 use super::counterfactual::necessary_faults::Causes;
-use super::counterfactual::rerun::{Answer, FindingCriteria, Question, Reproduction, Retrial};
+use super::counterfactual::rerun::{Answer, FindingCriteria, Question, Retrial};
 use super::episodes::Episode;
 use super::trace::index::{Memory, RegeneratedTrace, evidence};
 use crate::lab::text::values::ValueNames;
@@ -260,12 +260,6 @@ impl CauseAnalysis {
         let candidates =
             self.original.as_ref().map_or(1, |original| original.slice.proposals.len() as u32);
         Progress { done, of: (FIXED_RUNS + candidates).max(done + 1) }
-    }
-
-    /// Returns how closely an unchanged rerun reproduces the finding, or `None` if that rerun has
-    /// not finished.
-    pub fn shows_again(&self) -> Option<Reproduction> {
-        self.result_without(BTreeSet::new()).map(|result| result.answer.reproduction)
     }
 
     /// Returns what the reruns so far have measured, or `None` if the finding harms no client.

@@ -200,8 +200,8 @@ fn the_run_without_a_fault_has_the_harm_that_its_mark_says() {
     assert!(marks["cause"] >= share_of(80) && marks["not a cause"] >= share_of(40), "{marks:?}");
 }
 
-/// An explanation leaves out the faults that came after its failure began. One that merely contributes
-/// there can be hidden by those in the run itself.
+/// An explanation leaves out the faults that came after its failure began. One that merely
+/// contributes there can be hidden by those in the run itself.
 #[test]
 #[ignore = "slow"]
 fn no_explanation_needs_a_fault_that_is_marked_as_no_cause() {

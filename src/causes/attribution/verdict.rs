@@ -24,8 +24,8 @@ use crate::causes::counterfactual::leader_swap::LeaderSwap;
 use crate::lab::assessment::Bar;
 use crate::sim::{FaultId, Instant, TimedInput};
 
-/// With several faults, a drop must also show in reruns with this many other seeds. A harmless fault
-/// can change the harm of another one merely by shifting its timing.
+/// With several faults, a drop must also show in reruns with this many other seeds. A harmless
+/// fault can change the harm of another one merely by shifting its timing.
 const OTHER_SEEDS: u64 = 2;
 
 /// Answers a question from the reruns so far. A method that needs a rerun that has not been made

@@ -74,7 +74,7 @@ impl Failure<'_> {
     }
 
     pub(super) fn blamed_faults(&self) -> Vec<FaultId> {
-        self.causes.map_or_else(Vec::new, |causes| causes.faults.iter().copied().collect())
+        self.causes.map_or_default(|causes| causes.faults.iter().copied().collect())
     }
 
     pub(super) fn blames(&self, fault: FaultId) -> bool {

@@ -270,7 +270,7 @@ fn troubled_by_attempts(outcomes: &[(AttemptOutcome, BTreeSet<Address>)]) -> Vec
 }
 
 fn single(node: Option<Address>, impairment: Option<Impairment>) -> Vec<Troubled> {
-    node.map_or_else(Vec::new, |node| vec![(impairment, node)])
+    node.map_or_default(|node| vec![(impairment, node)])
 }
 
 fn with_impairments(nodes: &[(Impairment, Address)]) -> Vec<Troubled> {

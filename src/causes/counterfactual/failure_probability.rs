@@ -14,7 +14,6 @@ use crate::causes::chain::Chain;
 use crate::causes::trace::shorten_causal_path::informativeness;
 use crate::lab::Session;
 use crate::lab::text::trace_record::{Tense, sentence};
-use crate::lab::text::typography::LEVELS;
 use crate::sim::{Instant, Span};
 
 /// Number of times that the run is continued from each sample time, each with a different random
@@ -218,17 +217,6 @@ impl FailureProbability {
     /// probability. `None` if no rise reaches one third.
     pub fn moment(&self) -> Option<Instant> {
         self.turning_point().map(|index| self.samples[index].probability.at)
-    }
-
-    /// Renders the probabilities as a sparkline with one bar per sample.
-    pub fn bars(&self) -> String {
-        let mut bars = String::new();
-        for sample in self.samples() {
-            // `LEVELS[n]` is a bar n eighths high. Show even a probability of 0 as the lowest bar.
-            let eighths = sample.failed * 8 / sample.of.max(1);
-            bars.push(LEVELS[eighths.max(1) as usize]);
-        }
-        bars
     }
 
     /// Describes when the failure became much more likely or, if there is no such point, how much

@@ -149,26 +149,6 @@ impl SetSearch<'_> {
     }
 }
 
-/// Returns the faults that are necessary for the finding: omitting just that fault makes the rerun
-/// reproduce the finding less closely, or not at all. Tests only the faults in `suspects` that the
-/// trace links strongly to the finding.
-///
-/// # Errors
-/// Returns the rerun that is needed before the search can continue.
-pub fn each_alone(
-    suspects: &[Suspect],
-    mut rerun_without: impl FnMut(&BTreeSet<FaultId>) -> Result<Reproduction, Unknown>,
-) -> Result<Causes, Unknown> {
-    let with_all_faults = rerun_without(&BTreeSet::new())?;
-    let mut causes = Causes::new();
-    for (fault, _) in suspects.iter().filter(|(_, strength)| *strength == Strength::Strong) {
-        if rerun_without(&BTreeSet::from([*fault]))? < with_all_faults {
-            causes.insert(*fault, Confirmed::ButFor);
-        }
-    }
-    Ok(causes)
-}
-
 /// Returns a minimal subset of `candidates` that reproduces the finding without the `excluded`
 /// faults. It omits the candidates one at a time, and keeps each one that the finding needs.
 fn minimal_set(

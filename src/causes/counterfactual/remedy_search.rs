@@ -264,7 +264,7 @@ impl Remedies {
             && let Some(director) = Director::of(world)
         {
             let idle = director.idle_lines().map(|(line, _)| line);
-            let unreached = director.pending_lines.iter().map(|cue| cue.line);
+            let unreached = director.pending_lines.iter().map(|cue| cue.index);
             candidate.idle_lines = Some(idle.chain(unreached).collect());
         }
     }

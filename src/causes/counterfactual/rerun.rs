@@ -144,13 +144,6 @@ impl FindingCriteria {
         FindingCriteria { with_messages: wanted, ..self }
     }
 
-    /// Sets the start time of the request that the original finding is about. A request that starts
-    /// much earlier in the rerun then does not match.
-    #[must_use]
-    pub fn requested_at(self, requested_at: Option<Instant>) -> FindingCriteria {
-        FindingCriteria { requested_at, ..self }
-    }
-
     /// Sets the latest time at which a finding in the rerun counts as a match.
     #[must_use]
     pub fn until(self, until: Instant) -> FindingCriteria {
@@ -230,30 +223,6 @@ pub struct Retrial {
 }
 
 impl Retrial {
-    /// Prepares the rerun that answers `question`. `first_fault_at` is the time at which the first
-    /// fault was applied in the original run, and `end` is the end of that run.
-    ///
-    /// A rerun that only checks whether the finding recurs stops shortly after the finding's
-    /// original time. Other reruns, such as one with a mechanism disabled, continue to the end of
-    /// the original run, because new failures may appear late.
-    pub fn new(
-        (scenario, seed): (&Scenario, u64),
-        inputs: &[TimedInput],
-        (criteria, first_fault_at, end): (&FindingCriteria, Instant, Instant),
-        question: &Question,
-    ) -> Retrial {
-        let setup = RerunSetup {
-            scenario,
-            custom_protocol: None,
-            seed,
-            inputs,
-            criteria,
-            first_fault_at,
-            end,
-        };
-        Retrial::from_setup(&setup, question)
-    }
-
     /// Like [`Retrial::new`], but can run a custom protocol.
     pub(crate) fn from_setup(setup: &RerunSetup<'_>, question: &Question) -> Retrial {
         let until = match question {

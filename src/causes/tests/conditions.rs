@@ -43,8 +43,8 @@ impl Claim<'_> {
         [self.record.id, EventId(self.period.end.0.saturating_sub(1)).max(self.record.id)]
     }
 
-    /// Returns false if the trace contradicts the sentence for `kind`, or does not support it. Every
-    /// field is named, so that none can reach a sentence unchecked by accident.
+    /// Returns false if the trace contradicts the sentence for `kind`, or does not support it.
+    /// Every field is named, so that none can reach a sentence unchecked by accident.
     #[rustfmt::skip]
     #[expect(clippy::too_many_lines, reason = "one row for each kind")]
     fn holds(&self, kind: &ConditionKind) -> bool {

@@ -570,7 +570,8 @@ impl Said<'_> {
         can_order(&requests.into_values().collect::<Vec<_>>(), 0)
     }
 
-    /// Recounts `N of the last M`: the window is the last M requests of all, or of one kind or source.
+    /// Recounts `N of the last M`: the window is the last M requests of all, or of one kind or
+    /// source.
     fn had_so_many(&self, is_bad: impl Fn(&RawRequest) -> bool) -> bool {
         let counts = |it: &&RawRequest| it.outcome.is_some() || self.finding.property == "served";
         let ended = self.trace.client_requests().filter(counts);

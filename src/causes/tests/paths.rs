@@ -1,5 +1,5 @@
-//! Tests that an explanation is a path from its faults to its failure. Each test works an answer out
-//! a second way: from a rerun, from the scenario's settings, or from the raw trace.
+//! Tests that an explanation is a path from its faults to its failure. Each test works an answer
+//! out a second way: from a rerun, from the scenario's settings, or from the raw trace.
 
 use std::collections::BTreeSet;
 

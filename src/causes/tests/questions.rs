@@ -1,5 +1,5 @@
-//! Tests that an explanation has the step about which a user would ask, and says nothing false about
-//! how a run ends.
+//! Tests that an explanation has the step about which a user would ask, and says nothing false
+//! about how a run ends.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -202,7 +202,7 @@ impl Index {
                 self.transactions.push(record.id);
             }
             EventKind::Noted(event) if changes_membership(event) => {
-                self.configuration_changes.push(record.id)
+                self.configuration_changes.push(record.id);
             }
             // The first boot has no cause, and is not a restart.
             EventKind::Booted if !record.because.is_empty() => {

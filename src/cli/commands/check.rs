@@ -27,7 +27,7 @@ use crate::cli::output::skipped_files;
 use crate::cli::output::text_layout::wrap_long_lines;
 use crate::cli::recognise_file::{is_keymap, is_saved_state};
 use crate::cli::run_within_event_limit::{
-    require_file_within_limit, require_incident_within_limit, require_lesson_within_limit,
+    require_file_within_limit, require_incident_within_limit, require_lesson_file_within_limit,
     require_talk_within_limit,
 };
 use crate::cli::{
@@ -50,9 +50,9 @@ use crate::lab::scenario::ineffective_settings::warnings;
 use crate::lab::scenario::script::moments::MOMENTS;
 use crate::lab::scenario::script::saved_seed;
 use crate::lab::text::service_levels;
-use crate::lab::{Origin, Problem, Replay, Scenario, Session, decode, read_described};
+use crate::lab::{Origin, Problem, Replay, Scenario, Session, decode, read_scenario_file};
 use crate::lessons;
-use crate::lessons::{LESSONS, LessonFile, LessonStep};
+use crate::lessons::{ExerciseStep, LESSONS, LessonFile};
 use crate::sim::Instant;
 use crate::talks::read_talk;
 use crate::tui::app::{layout_warnings, talk_rehearsal};
@@ -249,7 +249,7 @@ fn is_replay(text: &str) -> bool {
 /// Prints a keymap's errors, except the last, which it returns.
 fn validate_keymap(name: &str, text: &str) -> Result<()> {
     let mut errors = Vec::new();
-    for error in Keymap::default().take(name, text) {
+    for error in Keymap::default().apply_file(name, text) {
         let range = source_map::token_at(text, source_map::offset(text, error.line, error.column));
         errors.push(parse::report(name, text, range, &Wording::new(error.message, error.expected)));
     }
@@ -309,7 +309,7 @@ fn run_incident(name: &str, text: &str, chosen_seed: Option<u64>) -> Result<Inci
 /// Prints a lesson's warnings and errors, except the last error, which it returns.
 fn validate_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
     if let Ok(lesson) = lessons::read_lesson(name, text) {
-        require_lesson_within_limit(name, &lesson, seed)?;
+        require_lesson_file_within_limit(name, &lesson, seed)?;
         if let Some(problem) = unknown_next_lesson(&lesson) {
             print_error(&problem.warning(name, text));
         }
@@ -341,7 +341,7 @@ fn unknown_next_lesson(file: &LessonFile) -> Option<Problem> {
     let (next, parent) = match file {
         LessonFile::Lesson(lesson) => (lesson.next.as_deref()?, Vec::new()),
         LessonFile::Exercise(exercise) => {
-            let Some(LessonStep::End(end)) = exercise.steps.last() else { return None };
+            let Some(ExerciseStep::End(end)) = exercise.steps.last() else { return None };
             (end.next.as_deref()?, vec![Field("steps"), Item(exercise.steps.len() - 1)])
         }
     };
@@ -377,7 +377,7 @@ fn examine_replay(name: &str, replay: &Replay) -> Result<Vec<String>> {
 }
 
 fn examine_scenario(name: &str, text: &str, seed: u64) -> Result<Vec<String>> {
-    let file = read_described(name, text)?;
+    let file = read_scenario_file(name, text)?;
     let setting_warnings = warnings(&file.scenario, text);
     for problem in &setting_warnings {
         print_error(&problem.clone().warning(name, text));

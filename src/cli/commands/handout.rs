@@ -100,19 +100,19 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 
 /// Plays the talk, and returns the screen at each pause.
 fn capture_screens(talk: &Talk) -> Vec<RehearsedScreen> {
-    let mut screens = talk_rehearsal::give(talk, KeyTiming::Hurried, |_, _| {});
+    let mut screens = talk_rehearsal::present(talk, KeyTiming::Hurried, |_, _| {});
     // Skip the title screen, since the handout has its own title.
     screens.retain(|screen| screen.stop.phase != Phase::Title);
     screens
 }
 
-/// Returns, for each step, what a reader without the slides must know to answer its question. The
-/// text is empty if the step has no question or no cast.
+/// Returns, for each slide, what a reader without the slides must know to answer its question. The
+/// text is empty if the slide has no question or no cast.
 fn question_contexts(talk: &Talk) -> Vec<String> {
     let mut contexts = vec![String::new(); talk.slides.len()];
     let Some(mut player) = talk.cast_player() else { return contexts };
-    for (index, step) in talk.slides.iter().enumerate() {
-        if step.poll.is_some() {
+    for (index, slide) in talk.slides.iter().enumerate() {
+        if slide.poll.is_some() {
             contexts[index] = player.context(index);
         }
     }

@@ -53,7 +53,7 @@ fn with_clock_stopped(start: Start) -> Start {
     let (scenario, seed, name) = match start {
         Start::Lab { scenario, seed, name } if !scenario.is_scripted() => (*scenario, seed, name),
         // `Described` is a scenario file, which may also have what-ifs.
-        Start::Described { described: file, seed, name } if !file.scenario.is_scripted() => {
+        Start::ScenarioFile { file, seed, name } if !file.scenario.is_scripted() => {
             (file.scenario, seed, name)
         }
         Start::Incident { run, .. } => return with_clock_stopped(*run),

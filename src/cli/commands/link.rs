@@ -24,10 +24,12 @@ use crate::tui::screen_context::builtin_content::{self, HOMEWORK_LINK, TALK_LINK
 /// The arguments of `link`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Scenarios, lessons, talks, textbook moments, files or replay tokens; one URL is printed for each
+    /// Scenarios, lessons, talks, textbook moments, files or replay tokens; one URL is printed for
+    /// each
     #[arg(value_name = "RUN|LESSON|TALK", required_unless_present = "talk")]
     what: Vec<String>,
-    /// Open the run at this simulated time or an incident's UTC time, or present it from the step with this number
+    /// Open the run at this simulated time or an incident's UTC time, or present it from the step
+    /// with this number
     #[arg(long, value_name = "TIME|STEP", value_parser = Position::parse)]
     at: Option<Position>,
     /// Open the homework of this built-in talk
@@ -103,7 +105,7 @@ fn talk_fragment(argument: &str, args: &Args) -> Result<String> {
     };
 
     let Some(position) = &args.at else { return Ok(format!("{TALK_LINK}{target}")) };
-    let step_number = position.step(&talk)?.step_index + 1;
+    let step_number = position.step(&talk)?.slide + 1;
     Ok(format!("{TALK_LINK}{target}/{step_number}"))
 }
 

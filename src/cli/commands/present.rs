@@ -1,9 +1,9 @@
 //! `faultlab present`: presents a talk, controlled with a presentation remote.
 //!
 //! A lesson, an incident, a script or a saved run can be presented too, and is first converted into
-//! a talk. A talk is a list of steps (`Talk::slides`), each of which plays part of a run.
+//! a talk. A talk is a list of slides (`Talk::slides`), each of which plays part of a run.
 //!
-//! `--check` *rehearses* a talk: it plays every step without a screen, and reports those that do
+//! `--check` *rehearses* a talk: it plays every slide without a screen, and reports those that do
 //! not go as written.
 
 use std::path::{Path, PathBuf};
@@ -36,7 +36,7 @@ use crate::tui::app::talk_rehearsal::{self, RehearsedScreen};
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::talk::presenter::Presenter;
 
-/// An interrupted talk is resumed if it is reopened within this many seconds of its last step.
+/// An interrupted talk is resumed if it is reopened within this many seconds of its last slide.
 /// After that, it is assumed to be a new lecture.
 const RESUME_WINDOW_SECS: u64 = 2 * 3_600;
 /// The seed of the random key presses with which `--check` rehearses a talk.
@@ -117,7 +117,7 @@ pub fn load_talk(wanted: &str) -> Result<NamedTalk> {
         load_builtin_talk(wanted)?
     };
 
-    // A talk that was generated from a lesson without questions has no steps.
+    // A talk that was generated from a lesson without questions has no slides.
     if loaded.talk.slides.is_empty() {
         return Err(format!("{} has no questions or actions to present", loaded.name).into());
     }
@@ -206,7 +206,7 @@ fn check(wanted: &str) -> Result<ExitCode> {
     Ok(ExitCode::from(NOT_AS_EXPECTED))
 }
 
-/// Prints each step with its planned time, the run's status at its end, its question and its text.
+/// Prints each slide with its planned time, the run's status at its end, its question and its text.
 fn print_outline(talk: &Talk, screens: &[RehearsedScreen]) -> Result<()> {
     let steps = english::count(talk.slides.len(), "step");
     let length = minutes(talk.duration());
@@ -214,18 +214,18 @@ fn print_outline(talk: &Talk, screens: &[RehearsedScreen]) -> Result<()> {
 
     let indent = " ".repeat(8);
     let mut start = Span::ZERO;
-    for (index, step) in talk.slides.iter().enumerate() {
-        // `Phase::StepEnd` is the pause at the end of a step.
+    for (index, slide) in talk.slides.iter().enumerate() {
+        // `Phase::SlideEnd` is the pause at the end of a slide.
         let end_screen = screens
             .iter()
-            .find(|screen| screen.stop.step_index == index && screen.stop.phase == Phase::StepEnd);
+            .find(|screen| screen.stop.slide == index && screen.stop.phase == Phase::SlideEnd);
         let verdict = end_screen.map_or("", |screen| &screen.verdict);
-        print(format_args!("{:>6}  {verdict:<12}  {}\n", minutes(start), step.name))?;
-        if let Some(poll) = &step.poll {
+        print(format_args!("{:>6}  {verdict:<12}  {}\n", minutes(start), slide.name))?;
+        if let Some(poll) = &slide.poll {
             print(wrap_hanging(&indent, &poll.question))?;
         }
-        print(wrap_hanging(&indent, &step.caption))?;
-        start = start + step.duration;
+        print(wrap_hanging(&indent, &slide.caption))?;
+        start = start + slide.duration;
     }
     Ok(())
 }

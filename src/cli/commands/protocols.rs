@@ -2,7 +2,7 @@
 //!
 //! A description is built from the protocol's registry [`Entry`], its default settings and its
 //! scenarios in `faultlab matrix`. `to_text` lists its sections in order, and `to_json` gives the
-//! same facts under their released key names.
+//! same facts.
 
 use std::fmt::Write;
 use std::process::ExitCode;
@@ -293,7 +293,7 @@ fn property_title(kind: &PropertyKind) -> &'static str {
     if kind.grade == Severity::Deviation { names.violation } else { names.guarantee }
 }
 
-/// The released JSON names of each `LieKind`, in the order of `Entry::byzantine_behaviours`.
+/// The JSON names of each `LieKind`, in the order of `Entry::byzantine_behaviours`.
 const LIE_KINDS: [&str; 3] = ["Contrary", "Value", "Denial"];
 
 /// Lists the properties that a scenario of this protocol can use in `expect`.

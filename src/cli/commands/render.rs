@@ -307,7 +307,7 @@ fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
     }
     let NamedTalk { name, talk } = present::load_talk(&args.what)?;
     let (from, to) = talk_range(args, &talk)?.into_inner();
-    let last_step = to.step_index;
+    let last_step = to.slide;
     idle_lines::warn_of_talk(&args.what, &talk, last_step);
 
     let mut state = args.open(Start::Talk(Box::new(Presenter::new(name, talk))));
@@ -317,11 +317,11 @@ fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
 
 /// Returns the first and the last position of a talk to record.
 fn talk_range(args: &Args, talk: &Talk) -> Result<RangeInclusive<TalkPosition>> {
-    let end_of_step = TalkPosition::step_end;
+    let end_of_step = TalkPosition::slide_end;
     // With `--picture-only`, skip the title slide (`OPENS`) and start at the first step.
     let start = if args.picture_only { talk.numbered(1)? } else { TalkPosition::TITLE };
     if let Some(position) = &args.at {
-        let step_index = position.step(talk)?.step_index;
+        let step_index = position.step(talk)?.slide;
         let still = end_of_step(step_index);
         return Ok(still..=still);
     }
@@ -332,7 +332,7 @@ fn talk_range(args: &Args, talk: &Talk) -> Result<RangeInclusive<TalkPosition>> 
     };
     let to = match &args.to {
         Some(position) => {
-            let step_index = position.step(talk)?.step_index;
+            let step_index = position.step(talk)?.slide;
             end_of_step(step_index)
         }
         None => end_of_step(talk.slides.len() - 1),

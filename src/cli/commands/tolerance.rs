@@ -14,8 +14,8 @@ pub(crate) struct Args {
     /// Print only the row of this protocol
     #[arg(long, value_name = "NAME")]
     pub protocol: Option<String>,
-    /// Rerun the experiments behind this table and that of `effects`, and update their files in this
-    /// checkout of faultlab
+    /// Rerun the experiments behind this table and that of `effects`, and update their files in
+    /// this checkout of faultlab
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["protocol", "verbose", "json"])]
     pub store: Option<PathBuf>,
     /// Number of threads; it does not affect the result [default: the number of cores]

@@ -254,12 +254,12 @@ impl CallTally<'_> {
             // Skip the timeout of a traffic source: it models the patience of users, and is no
             // defence of the system.
             CallFailure::Timeout
-                if dependency.timeout < default.timeout && !self.caller.is_outside() =>
+                if dependency.timeout < default.timeout && !self.caller.is_traffic_source() =>
             {
                 self.count(Guard::Timeout);
             }
             CallFailure::BreakerOpen if dependency.circuit_breaker.is_some() => {
-                self.count(Guard::Breaker)
+                self.count(Guard::Breaker);
             }
             CallFailure::Deadline if dependency.deadline.is_some() => self.count(Guard::Deadline),
             _ => {}

@@ -53,7 +53,8 @@ fn a_run_without_fencing_is_told_what_saved_it_only_if_it_was_saved() {
     );
 }
 
-/// For every switch, a built-in scenario or the fields of one in which its mechanism has work to do.
+/// For every switch, a built-in scenario or the fields of one in which its mechanism has work to
+/// do.
 #[rustfmt::skip]
 const CASES: &[(&[&str], &str)] = &[
     (&["checksum"], "gossip-s6-flip-checksum"),

@@ -118,7 +118,7 @@ impl Owner {
         if let Some(student) = path.iter().find_map(|part| from_moodle(&part.to_string_lossy())) {
             return Owner { student, is_certain: true };
         }
-        let relative = path.strip_prefix(folder).unwrap_or(path);
+        let relative = path.trim_prefix(folder);
         let relative = relative.iter().map(OsStr::to_string_lossy).join("/");
         if let Some(student) = from_canvas(&relative) {
             return Owner { student, is_certain: true };

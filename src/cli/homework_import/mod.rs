@@ -5,7 +5,8 @@
 //!
 //! - a `list` of students: CSV, a Markdown table, or one name and token to a line;
 //! - saved `mail`, in which each message belongs to its sender;
-//! - one student's `own_file`, which is named after them, as in the `folder` of a learning platform.
+//! - one student's `own_file`, which is named after them, as in the `folder` of a learning
+//!   platform.
 //!
 //! What cannot be read exactly is refused, because a wrong guess gives a student another's mark.
 
@@ -81,7 +82,8 @@ pub(crate) struct Submission {
 /// The columns that the teacher named, each by its heading or its number.
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct ChosenColumns {
-    /// The column with the students' names, by heading or number; repeat it for first and last names
+    /// The column with the students' names, by heading or number; repeat it for first and last
+    /// names
     #[arg(long, value_name = "COLUMN")]
     name_column: Vec<String>,
     /// The column with the tokens, by heading or number; repeat it for several. Tokens elsewhere

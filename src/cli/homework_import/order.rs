@@ -116,7 +116,8 @@ fn parse(cell: &str, date_format: &str) -> Option<(i64, String)> {
             Some((time.to_time().ok()?, rest.get(length..)?))
         })?
     };
-    // An unknown word could also be `a.m.` in another language, which does not order 12:30 and 1:00.
+    // An unknown word could also be `a.m.` in another language, which does not order 12:30 and
+    // 1:00.
     let zone = zone.trim();
     if zone.contains(char::is_lowercase) || !zone.is_ascii() {
         return None;

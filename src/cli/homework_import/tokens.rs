@@ -1,8 +1,8 @@
 //! Finds the replay tokens in a text.
 //!
-//! Terminals, mail programs and editors wrap a token into *pieces*, with line breaks, quote marks or
-//! HTML tags between them. A token states its length and has a checksum, so the pieces are joined
-//! only if they give exactly that token.
+//! Terminals, mail programs and editors wrap a token into *pieces*, with line breaks, quote marks
+//! or HTML tags between them. A token states its length and has a checksum, so the pieces are
+//! joined only if they give exactly that token.
 
 use std::ops::Range;
 
@@ -10,8 +10,8 @@ use itertools::Itertools;
 
 use crate::lab::replay::token::{self, BadToken, LENGTH_PREFIX_CHARS, is_token_char};
 
-/// The shortest word that is taken for a damaged token, unless it starts as short tokens do. `FL3-B`
-/// may be a room, and `FL3-xxxx` part of the instructions.
+/// The shortest word that is taken for a damaged token, unless it starts as short tokens do.
+/// `FL3-B` may be a room, and `FL3-xxxx` part of the instructions.
 const DAMAGED_CHARS_MIN: usize = 30;
 /// The first characters of the length of any token under 4 KiB.
 const SHORT_LENGTH: &str = "AA";
@@ -76,7 +76,8 @@ pub(super) fn is_only_token(text: &str) -> bool {
     !around.iter().any(|text| text.contains(char::is_alphanumeric))
 }
 
-/// Returns whether different tokens have different words in front of them, as in a list of students.
+/// Returns whether different tokens have different words in front of them, as in a list of
+/// students.
 pub(super) fn has_several_labels(text: &str) -> bool {
     let mut labelled: Vec<(String, &str)> = Vec::new();
     let mut previous_end = 0;

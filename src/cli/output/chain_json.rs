@@ -1,5 +1,4 @@
-//! JSON output for one causal chain. `docs/json.md` describes the fields, whose names are released
-//! and so cannot change.
+//! JSON output for one causal chain. `docs/json.md` describes the fields.
 //!
 //! A *causal chain* explains one *finding*, which is a property checker's report of a problem. It
 //! leads from the injected faults through internal errors to the failures that clients saw. A
@@ -166,7 +165,7 @@ fn causes(chain: &Chain, session: &Session) -> Vec<CauseJson> {
         let fault = injected.iter().find(|(fault, _)| fault.id == cause.fault);
         causes.push(CauseJson {
             id: cause.fault.to_string(),
-            label: fault.map_or_else(String::new, |(fault, _)| faults::label(&fault.spec)),
+            label: fault.map_or_default(|(fault, _)| faults::label(&fault.spec)),
             confirmed: confirmation_id(cause.confirmed),
         });
     }
@@ -247,7 +246,7 @@ impl RemedyJson {
             of: original_failures,
             breaks: remedy.violated_properties.clone(),
             price: remedy.failure_score,
-            token: rerun.map_or_else(String::new, |session| Replay::of(&session).to_token()),
+            token: rerun.map_or_default(|session| Replay::of(&session).to_token()),
         }
     }
 }

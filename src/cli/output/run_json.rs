@@ -1,5 +1,4 @@
-//! The result of a run as a JSON object. `docs/json.md` describes the fields, whose names are
-//! released.
+//! The result of a run as a JSON object. `docs/json.md` describes the fields.
 //!
 //! A *verdict* is a property checker's result for the whole run. A *chain* explains how faults led
 //! to a failure. A *switch* turns a fault-tolerance mechanism on or off, and a *monitor* checks the

@@ -70,7 +70,7 @@ fn line(reason: Skip, paths: &[&Path]) -> String {
 }
 
 fn relative<'a>(path: &'a Path, folder: &Path) -> &'a Path {
-    path.strip_prefix(folder).unwrap_or(path)
+    path.trim_prefix(folder)
 }
 
 fn all_names(paths: &[&Path]) -> String {

@@ -31,7 +31,8 @@ impl<'a> Table<'a> {
         self.lines(rows).concat()
     }
 
-    /// Returns the text of each row, with its line break, for a caller that adds lines between them.
+    /// Returns the text of each row, with its line break, for a caller that adds lines between
+    /// them.
     pub fn lines<Cell: AsRef<str>>(&self, rows: &[impl AsRef<[Cell]>]) -> Vec<String> {
         let rows = borrow_cells(rows);
         let columns = self.columns(&rows);

@@ -266,8 +266,8 @@ impl Handout<'_> {
     fn step_outcome(&self, step_index: usize) -> String {
         let step = &self.talk.slides[step_index];
         let final_screen = self.screens.iter().position(|screen| {
-            let is_end_of_step = screen.stop.phase == Phase::StepEnd;
-            let screen_step = screen.stop.step_index;
+            let is_end_of_step = screen.stop.phase == Phase::SlideEnd;
+            let screen_step = screen.stop.slide;
             screen_step == step_index && is_end_of_step
         });
         let Some(screen_index) = final_screen else { return String::new() };

@@ -123,8 +123,8 @@ pub fn definitions(indent: usize, rows: &[(impl AsRef<str>, impl AsRef<str>)]) -
     Table { indent, ..Table::new(&[Align::Left, Align::Wrapped]) }.text(&rows)
 }
 
-/// Lays out `columns` as a table, the first aligned left and the others right. If the last column is
-/// too wide for figures, it is aligned left and wrapped. Otherwise, columns that exceed `WIDTH`
+/// Lays out `columns` as a table, the first aligned left and the others right. If the last column
+/// is too wide for figures, it is aligned left and wrapped. Otherwise, columns that exceed `WIDTH`
 /// continue in another table, which repeats the first column and omits blank rows.
 pub fn table(columns: &[Vec<String>]) -> String {
     let [labels, .., last] = columns else { return String::new() };

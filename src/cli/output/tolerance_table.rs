@@ -37,12 +37,12 @@ const END_MARKER: &str = "<!-- end of tolerance table -->";
 /// Returns the stored cells as JSON, for one protocol or for all.
 pub(crate) fn cells(protocol: Option<&str>) -> Vec<serde_json::Value> {
     let wanted = stored().iter().filter(|cell| protocol.is_none_or(|name| cell.protocol == name));
-    wanted.cloned().map(released_json).collect()
+    wanted.cloned().map(cell_json).collect()
 }
 
-/// Converts a cell to JSON. The released format has no read-only verdict, so such a cell is written
+/// Converts a cell to JSON. `docs/json.md` defines no read-only verdict, so such a cell is written
 /// as degraded, with the field `read_only` set.
-fn released_json(mut cell: Cell) -> serde_json::Value {
+fn cell_json(mut cell: Cell) -> serde_json::Value {
     let is_rare = cell.is_rare();
     let is_read_only = cell.verdict == Verdict::ReadOnly;
     if is_read_only {

@@ -230,7 +230,6 @@ fn drop_reason(why: DropReason) -> String {
         DropReason::LinkDown => "link down".to_owned(),
         DropReason::Shed => "shed".to_owned(),
         DropReason::Expired => "dropped, nobody waited any more".to_owned(),
-        DropReason::Unsent => "sender crashed before it was sent".to_owned(),
     }
 }
 

@@ -13,7 +13,7 @@
 use super::Note;
 use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
-use crate::lab::text::fault_descriptions::asked_for;
+use crate::lab::text::fault_descriptions::describe_membership_change;
 use crate::mechanisms;
 use crate::oracles::errors::{false_alarm, gray_failure, two_leaders};
 use crate::oracles::{Severity, Signal, display_names};
@@ -118,7 +118,7 @@ impl ReportContext<'_> {
 }
 
 fn describe_toggle(switch: &str, on: bool) -> String {
-    if let Some(membership_change) = asked_for(switch, on) {
+    if let Some(membership_change) = describe_membership_change(switch, on) {
         return membership_change.to_owned();
     }
     let state = if on { "on" } else { "off" };

@@ -1,4 +1,5 @@
-//! The summary's first sentence, which says what clients suffered: `3 of 50 requests timed out (6%)`.
+//! The summary's first sentence, which says what clients suffered: `3 of 50 requests timed out
+//! (6%)`.
 //!
 //! Most functions return several wordings of that sentence, longest first, so that `summary_line`
 //! can pick one that fits.

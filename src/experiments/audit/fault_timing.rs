@@ -38,7 +38,8 @@ const PHASE_MIN: Span = Span::secs(5);
 pub(crate) struct Schedule {
     /// When the fault begins, which is also the length of the warm-up.
     pub start: Span,
-    /// The part of the warm-up in which autoscalers may still be adding instances. It is not judged.
+    /// The part of the warm-up in which autoscalers may still be adding instances. It is not
+    /// judged.
     pub settling: Span,
     /// How long the fault lasts.
     pub duration: Span,
@@ -143,7 +144,7 @@ fn default_duration(layout: &ServiceGraph, timeout: Span) -> Span {
 
 /// Returns the greatest `time` of any service other than a traffic source.
 fn max_over_services(layout: &ServiceGraph, time: fn(&ServiceSpec) -> Span) -> Span {
-    let services = layout.services.iter().filter(|service| !service.is_outside());
+    let services = layout.services.iter().filter(|service| !service.is_traffic_source());
     services.map(|service| time(&service.spec)).max().unwrap_or_default()
 }
 

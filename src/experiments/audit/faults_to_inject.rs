@@ -61,7 +61,7 @@ impl Fault {
     pub fn all(layout: &ServiceGraph, severity: Severity) -> Vec<Fault> {
         let mut faults = Vec::new();
         for (index, service) in layout.services.iter().enumerate() {
-            let is_traffic_source = service.is_outside();
+            let is_traffic_source = service.is_traffic_source();
             let is_operator = service.spec.repairs.is_some();
             if is_traffic_source || is_operator {
                 continue;

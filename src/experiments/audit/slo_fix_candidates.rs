@@ -220,7 +220,7 @@ impl Candidates<'_> {
             // exception is a replica loss, where the users' load balancer can time out and retry on
             // another replica.
             let is_allowed =
-                !self.caller(edge).is_outside() || self.fault.kind == FaultKind::ReplicaLoss;
+                !self.caller(edge).is_traffic_source() || self.fault.kind == FaultKind::ReplicaLoss;
             let timeout = timeout_for(self.latency(edge)?);
             (is_allowed && timeout < dependency.timeout).then_some(CallValue::Timeout(timeout))
         })
@@ -232,7 +232,7 @@ impl Candidates<'_> {
         let FaultKind::Slowdown(delay) = self.fault.kind else { return Vec::new() };
         self.set_on_upstream_edges(|edge, dependency| {
             let timeout = round_up(Span(delay.0 * calls) + self.latency(edge)?.max);
-            let is_allowed = !self.caller(edge).is_outside();
+            let is_allowed = !self.caller(edge).is_traffic_source();
             (is_allowed && timeout > dependency.timeout).then_some(CallValue::Timeout(timeout))
         })
     }
@@ -274,7 +274,7 @@ impl Candidates<'_> {
     fn hedged_calls(&self) -> Change {
         self.set_on_callers(|edge, dependency| {
             let delay = round_up(self.latency(edge)?.p99).max(TIGHT_TIMEOUT_MIN);
-            let is_allowed = !self.caller(edge).is_outside() && !dependency.hold_connection;
+            let is_allowed = !self.caller(edge).is_traffic_source() && !dependency.hold_connection;
             (is_allowed && dependency.hedge.is_none()).then_some(CallValue::Hedge(delay))
         })
     }
@@ -331,7 +331,7 @@ impl Candidates<'_> {
             let caller = self.caller(edge);
             let calls_another = (0..caller.dependencies.len())
                 .any(|index| index != edge.dependency_index && self.is_ever_called(caller, index));
-            (calls_another && !dependency.optional && !caller.is_outside())
+            (calls_another && !dependency.optional && !caller.is_traffic_source())
                 .then_some(CallValue::Optional)
         })
     }
@@ -341,7 +341,7 @@ impl Candidates<'_> {
         // The range is inclusive because kind 0, the default request type, is not in
         // `layout.kinds`.
         let mut kinds = (0..=self.layout.kinds.len() as u8).map(Kind);
-        kinds.any(|kind| !caller.times(dependency_index, kind).is_never())
+        kinds.any(|kind| !caller.calls_per_request(dependency_index, kind).is_never())
     }
 
     fn faulty_service(&self) -> &ResolvedService {
@@ -407,7 +407,7 @@ impl Candidates<'_> {
 
         let mut change = Vec::new();
         for (index, service) in self.layout.services.iter().enumerate() {
-            if service.is_outside() || is_operator(service) {
+            if service.is_traffic_source() || is_operator(service) {
                 continue;
             }
             let is_affected = self.leads_to_fault(index)

@@ -10,11 +10,10 @@ use std::fmt::Write;
 
 use serde::Serialize;
 
-use super::seed_sweep::best_token;
 use super::verdict::Played;
-use super::{Cell, ExpectedOutcome, Judgement, Sweep, glyph};
+use super::{Cell, ExpectedOutcome, Judgement, Sweep};
 use crate::faults::FAULTS;
-use crate::oracles::{State, display_names};
+use crate::oracles::display_names;
 
 /// The result of one cell of the matrix: one protocol under one fault scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -73,12 +72,6 @@ pub struct SweepSummary {
 }
 
 impl CellResult {
-    /// Builds the result of a matrix cell from the verdict of its scenario as written and from its
-    /// randomised runs, if any.
-    pub fn of(cell: &Cell, scripted: &Judgement, sweep: Option<&Sweep>) -> CellResult {
-        CellResult::new(cell, scripted, sweep, best_token(cell, sweep))
-    }
-
     /// Builds the result of a cell like `CellResult::of`, but takes the replay token from the
     /// finished run instead of running the scenario again.
     pub(super) fn from_finished_run(
@@ -113,14 +106,6 @@ impl CellResult {
     /// outcome.
     pub fn is_right(&self) -> bool {
         self.as_expected && self.sweep.as_ref().is_none_or(|sweep| sweep.as_demanded)
-    }
-
-    /// Returns the symbol for the verdict of the scenario as written: `✓`, `✗` or `…`.
-    pub fn mark(&self) -> char {
-        // The verdict is stored as text for the JSON output, so convert it back to a state.
-        let states = [State::Held, State::Violated, State::Stalled];
-        let state = states.into_iter().find(|state| state.word() == self.verdict);
-        state.map_or('?', glyph)
     }
 }
 

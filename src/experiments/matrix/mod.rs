@@ -25,7 +25,6 @@ use super::Trials;
 use super::harness::trials::parallel_map;
 use crate::lab::scenario::builtin;
 use crate::lab::{Report, Scenario, read_scenario};
-use crate::oracles::State;
 
 /// The seed used to run a cell's scenario exactly as written (the scripted run), as opposed to its
 /// random variations.
@@ -77,11 +76,6 @@ impl Cell {
     /// Runs the cell's scenario as written, with the fixed seed, and returns its verdict.
     pub fn play(&self) -> Judgement {
         judge(&self.scenario, SEED)
-    }
-
-    /// Returns a replay token for the end of a run of the cell's scenario with the fixed seed.
-    pub fn token(&self) -> String {
-        token(&self.scenario, SEED)
     }
 }
 
@@ -173,15 +167,6 @@ fn compute_batch(
         };
         CellResult::from_finished_run(cell, &play(&cell.scenario, SEED), sweep.as_ref())
     })
-}
-
-/// Returns the symbol that the matrix shows for a verdict.
-pub const fn glyph(state: State) -> char {
-    match state {
-        State::Held => '✓',
-        State::Violated => '✗',
-        State::Stalled => '…',
-    }
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use super::randomise_scenario::randomise;
 use super::shrink::shrink;
 use super::verdict::{Judgement, Played, expects_failure, judge_soon, play};
-use super::{Cell, ExpectedOutcome, SEED, token};
+use super::{Cell, ExpectedOutcome};
 use crate::experiments::Trials;
 use crate::lab::Scenario;
 use crate::oracles::State;
@@ -154,15 +154,6 @@ impl Sweep {
     /// expects. Otherwise returns `None`.
     pub(super) fn unexpected_example(&self, cell: &Cell) -> Option<&Counterexample> {
         if self.is_as_demanded(cell) { None } else { self.representative_failure.as_ref() }
-    }
-}
-
-/// Returns the most useful replay token for a cell. It replays a failing variation if the sweep had
-/// an unexpected outcome, and the scenario as written otherwise.
-pub fn best_token(cell: &Cell, sweep: Option<&Sweep>) -> String {
-    match sweep.and_then(|sweep| sweep.unexpected_example(cell)) {
-        Some(example) => example.token.clone(),
-        None => token(&cell.scenario, SEED),
     }
 }
 

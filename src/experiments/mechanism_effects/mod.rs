@@ -351,25 +351,6 @@ impl Runs {
         }
     }
 
-    /// Returns the number of the next run to perform, or `None` if all are done. Completes one seed
-    /// before the next, and within a seed gives priority to the failure class at index `class`.
-    pub fn next(&self, runs: &[Played], class: usize) -> Option<usize> {
-        let group = (0..GROUPS_PER_SEED)
-            .flat_map(|column| self.groups(column))
-            .filter(|group| !self.is_finished(runs, *group))
-            .min_by_key(|group| {
-                let is_other_class = group.column != column_of(class);
-                (group.seed_index, is_other_class, group.column)
-            })?;
-        self.run_numbers(group).find(|number| runs.get(*number).is_none_or(|run| !run.is_over()))
-    }
-
-    /// Returns the number of seeds for which all runs of the failure class at index `class` are
-    /// finished.
-    pub fn seeds(&self, runs: &[Played], class: usize) -> usize {
-        self.finished_groups(runs, column_of(class)).count()
-    }
-
     /// Returns the finished pairs of runs with and without a mechanism, in one column.
     fn pairs(&self, runs: &[Played], mechanism: usize, column: usize) -> Vec<Pair> {
         let Some(Mechanism { is_on_by_default, .. }) = self.mechanisms.get(mechanism) else {
@@ -499,7 +480,7 @@ impl Playing {
             losses,
             impact_score: u64::from(self.impact.weight()),
             events: self.trial.world().events(),
-            response_time_us: self.impact.answer_time().0,
+            response_time_us: self.impact.mean_latency().0,
         }
     }
 }
@@ -512,6 +493,7 @@ fn is_about_safety(verdict: &Verdict) -> bool {
 ///
 /// # Errors
 /// Fails if the protocol's scenario is invalid.
+#[cfg(test)]
 pub fn compute(protocol: &Entry, trials: &Trials) -> Result<Vec<MechanismRow>, Report> {
     let runs = Runs::new(protocol, *trials)?;
     Ok(runs.lines(&runs.run_all()))

@@ -39,15 +39,6 @@ pub struct RunStatistics {
 }
 
 impl RunStatistics {
-    /// Runs a scenario and collects the statistics of the built-in incident that it models. The
-    /// result is empty if it models none.
-    pub fn of(scenario: &Scenario, seed: u64) -> RunStatistics {
-        match incidents::of(scenario) {
-            Some(incident) => RunStatistics::measure(incident, scenario, seed),
-            None => RunStatistics::default(),
-        }
-    }
-
     fn measure(incident: &'static Incident, scenario: &Scenario, seed: u64) -> RunStatistics {
         let run = Rerun::new(incident, scenario.clone(), seed).finish();
         let statistics = || run.incident.figures.iter().map(|(_, figure)| &figure.is);

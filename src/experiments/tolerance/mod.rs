@@ -2,8 +2,8 @@
 //!
 //! `clusters` and `attacks` define the experiment, `verdict` reduces one run to a word, and a cell
 //! reports its worst run. The runs take too long to wait for, so the screens read the results from
-//! `assets/tolerance.json`. `faultlab tolerance --store` writes that file, and a test checks that it
-//! is current.
+//! `assets/tolerance.json`. `faultlab tolerance --store` writes that file, and a test checks that
+//! it is current.
 //!
 //! An *attack* is a set of faults, and a protocol's *bound* is the number of faulty nodes that it
 //! is designed to tolerate. The table comes in two versions, one for each `Strength`.

@@ -138,7 +138,7 @@ pub(crate) fn label(change: Change, nodes: &Target, every: Option<Span>, guarded
         Change::SlowTimers(factor) => format!("timers {factor} times as long"),
         Change::BadVersion => "bad release".to_owned(),
     };
-    let pace = every.map_or_else(String::new, |every| format!(", one node every {every}"));
+    let pace = every.map_or_default(|every| format!(", one node every {every}"));
     let staged = if guarded { ", staged rollout" } else { "" };
     format!("{mistake} on {nodes}{pace}{staged}")
 }

@@ -8,8 +8,8 @@ use crate::faults::spec::{Effect, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{drop_link, listed_addresses, plan_at, start_condition};
 use crate::sim::{
-    CrashDurability, Domain, FaultPrimitive, NodeSelector, Of, Plan, ProcessState, Setting,
-    StartCondition,
+    CrashDurability, Domain, DomainSelector, FaultPrimitive, NodeSelector, Plan, ProcessState,
+    Setting, StartCondition,
 };
 
 const CITATION: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
@@ -144,13 +144,12 @@ pub(crate) fn plan(
 
 /// Selects a rack, zone, region or version: by `name`, or as the one that contains `member`. A
 /// member that lists no addresses selects the leader's.
-fn select_domain(name: Option<&str>, member: Option<&Target>) -> Of {
+fn select_domain(name: Option<&str>, member: Option<&Target>) -> DomainSelector {
     match (name, member) {
-        (Some(name), _) => Of::Name(name.to_owned()),
-        (None, Some(member)) => {
-            listed_addresses(member).map_or(Of::Leader, |nodes| Of::Nodes(nodes.to_vec()))
-        }
-        (None, None) => Of::Nodes(Vec::new()),
+        (Some(name), _) => DomainSelector::Name(name.to_owned()),
+        (None, Some(member)) => listed_addresses(member)
+            .map_or(DomainSelector::Leader, |nodes| DomainSelector::Nodes(nodes.to_vec())),
+        (None, None) => DomainSelector::Nodes(Vec::new()),
     }
 }
 

@@ -75,7 +75,8 @@ pub(super) fn classify(run: &Assessment<'_>, fault: &AssessedFault, nodes: Vec<A
 fn service_outage(graph: &ServiceGraph, nodes: &[Address]) -> Outage {
     let lost = graph.services.iter().find(|service| {
         // An outside service is a source of client traffic, which cannot have an outage.
-        !service.is_outside() && service.instances().all(|instance| nodes.contains(&instance))
+        !service.is_traffic_source()
+            && service.instances().all(|instance| nodes.contains(&instance))
     });
     match lost {
         Some(service) => Outage::Service(service.name.clone()),

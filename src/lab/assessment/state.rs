@@ -350,7 +350,7 @@ fn new_fault<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     // a request has been served well after it began.
     let last_served = run.current.requests.last_served;
     let has_lasted_long_enough = match fault.status {
-        FaultStatus::Dormant => run.ago(fault.fault.at) > TOLERATED_AFTER,
+        FaultStatus::Latent => run.ago(fault.fault.at) > TOLERATED_AFTER,
         _ => last_served.is_some_and(|at| at > fault.began() + TOLERATED_AFTER),
     };
     if has_lasted_long_enough || has_failed_over(run, fault) || run.failure().is_some() {
@@ -376,7 +376,7 @@ fn serving<'a>(run: &Assessment<'a>) -> State<'a> {
     }
 
     match run.active_fault() {
-        Some(fault) if fault.status == FaultStatus::Dormant => State::Latent,
+        Some(fault) if fault.status == FaultStatus::Latent => State::Latent,
         Some(fault) if has_failed_over(run, fault) => State::Failover,
         Some(_) => State::Tolerated,
         None => lagging_replica(run).map_or(State::Healthy, State::Lagging),

@@ -100,7 +100,7 @@ pub(super) fn without_overridden_takes(text: &str) -> Cow<'_, str> {
         let is_field = tokens.get(at + 1).is_some_and(|next| next.kind == Kind::Punctuation(':'));
         match (token.kind, open_values.last_mut()) {
             (Kind::Punctuation('(' | '[' | '{'), _) => {
-                open_values.push(ServiceTimeFields::default())
+                open_values.push(ServiceTimeFields::default());
             }
             (Kind::Punctuation(')' | ']' | '}'), Some(fields)) => {
                 if fields.has_service_time {

@@ -338,7 +338,7 @@ impl Iterator for Tokenizer<'_> {
 /// `crash-recovery`.
 fn word_length(text: &str) -> usize {
     let in_word = |c: char| c.is_alphanumeric() || c == '_';
-    let name = text.strip_prefix(RAW_PREFIX).unwrap_or(text);
+    let name = text.trim_prefix(RAW_PREFIX);
     let mut length = text.len() - name.len() + prefix_length(name, in_word);
     while let Some(after_hyphen) = text[length..].strip_prefix('-')
         && after_hyphen.starts_with(char::is_alphabetic)
@@ -417,7 +417,7 @@ fn string_length(text: &str) -> Option<usize> {
         return Some(length);
     }
     // A byte string starts with `b`.
-    let literal = text.strip_prefix('b').unwrap_or(text);
+    let literal = text.trim_prefix('b');
     let length = raw_string_length(literal).or_else(|| quoted_length(literal))?;
     Some(text.len() - literal.len() + length)
 }

@@ -1,8 +1,8 @@
 //! Translates RON deserializer errors into user-facing messages.
 //!
-//! `to_diagnostic` is the entry point. The module also has the helpers that other error messages use to
-//! compare, list and suggest names. Messages call an enum variant a *choice*. The *owner* of a
-//! field or variant is its struct or enum.
+//! `to_diagnostic` is the entry point. The module also has the helpers that other error messages
+//! use to compare, list and suggest names. Messages call an enum variant a *choice*. The *owner* of
+//! a field or variant is its struct or enum.
 
 use ron::Error;
 
@@ -196,7 +196,7 @@ pub fn a(noun: &str) -> String {
 /// Converts the name of a Rust type to the name that error messages show, such as `Raft` for
 /// `RaftSpec`.
 pub(super) fn type_name(rust_type: &str) -> &str {
-    let plain = rust_type.strip_suffix("Spec").unwrap_or(rust_type);
+    let plain = rust_type.trim_suffix("Spec");
     if plain == "PlannedFault" { "Fault" } else { field_hints::display_name(plain) }
 }
 

@@ -53,8 +53,9 @@ pub struct Replay {
     /// The user's commands, with their times.
     #[serde(default, rename = "acts", deserialize_with = "read_commands")]
     pub commands: Vec<(Instant, RunCommand)>,
-    /// The furthest point simulated, in steps from the start. It is greater than the `steps` field
+    /// The furthest point simulated, in steps from the start. It is greater than `position_steps`
     /// if the user rewound before saving.
+    #[serde(rename = "reached")]
     pub frontier_steps: u64,
     /// The position that the user was viewing when the replay was saved, in simulation steps from
     /// the start.

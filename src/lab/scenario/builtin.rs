@@ -4,7 +4,8 @@
 //! `cargo test` then prints its line for `assets/scenarios/ids.txt`.
 //!
 //! Stored replays name a scenario by that id. So to change more than its title or comments, put its
-//! old text first in `FORMER`, count it in `revisions`, and add `@RELEASE` to its name in `ids.txt`.
+//! old text first in `FORMER`, count it in `revisions`, and add `@RELEASE` to its name in
+//! `ids.txt`.
 
 use crate::lab::parse::name_lookup;
 use crate::protocols::{Entry, PROTOCOLS, raft};

@@ -84,7 +84,7 @@ impl fmt::Display for WhatIf {
 /// # Errors
 /// Fails if the text is not a valid scenario, reporting the file, line, column, offending text and
 /// what was expected.
-pub fn read_described(name: &str, text: &str) -> Result<ScenarioFile, Report> {
+pub fn read_scenario_file(name: &str, text: &str) -> Result<ScenarioFile, Report> {
     let Some(source_map::FieldRanges { field, value }) =
         source_map::locate_field(text, WHAT_IF_FIELD)
     else {
@@ -184,7 +184,7 @@ mod tests {
         let text = with("{\"api.db.pool = 20\": Held(\"served\")}");
         let plain = read_scenario("x", builtin::find("mesh-steady").expect("it is there"));
         assert_eq!(read_scenario("x", &text), plain);
-        let found = read_described("x", &text).expect("it is good").what_if;
+        let found = read_scenario_file("x", &text).expect("it is good").what_if;
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].to_string(), "\"api.db.pool = 20\": Held(\"served\")");
     }

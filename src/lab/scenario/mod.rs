@@ -330,14 +330,6 @@ pub enum Mechanism {
     Ejection,
 }
 
-impl Mechanism {
-    /// Returns a hint for a name that is not a variant of `Mechanism`. The hint gives the
-    /// mechanism's correct name, or the scenario field in which it is configured instead.
-    pub fn elsewhere(name: &str) -> Option<&'static str> {
-        parse::translate_ron_errors::mechanism_hint(name)
-    }
-}
-
 /// A scheduled change to a switch (a runtime feature toggle, such as `retry`). It has the same
 /// effect as the user toggling it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -452,7 +444,7 @@ impl Default for BoundsSpec {
 /// Fails if the text is not a valid scenario, reporting the file, line, column, offending text and
 /// what was expected.
 pub fn read_scenario(name: &str, text: &str) -> Result<Scenario, Report> {
-    file_with_what_ifs::read_described(name, text).map(|described| described.scenario)
+    file_with_what_ifs::read_scenario_file(name, text).map(|described| described.scenario)
 }
 
 impl Scenario {
@@ -462,11 +454,6 @@ impl Scenario {
     /// Fails with the path to the invalid value.
     pub fn check(&self) -> Result<(), Problem> {
         validate::check_scenario(self)
-    }
-
-    /// Returns a warning about a setting that is valid but probably unintended.
-    pub fn doubt(&self) -> Option<Problem> {
-        ineffective_settings::warnings(self, "").into_iter().next()
     }
 
     /// Returns how many faults the protocol tolerates. A scenario may inject more.
@@ -485,7 +472,8 @@ impl Scenario {
         }
     }
 
-    /// Returns the characteristics of the scenario's own protocol, even if a custom one replaces it.
+    /// Returns the characteristics of the scenario's own protocol, even if a custom one replaces
+    /// it.
     pub(crate) fn built_in_characteristics(&self) -> Characteristics {
         Characteristics::of(&self.protocol, self.nodes)
     }

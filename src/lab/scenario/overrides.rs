@@ -85,7 +85,7 @@ fn culprit(scenario: &Scenario, problem: &Problem) -> Option<String> {
         }
         [Field("faults"), Item(index), ..] => {
             let id = &scenario.faults.get(index)?.id;
-            Some(format!("the fault `{}`", id.strip_prefix(USER_FAULT_PREFIX).unwrap_or(id)))
+            Some(format!("the fault `{}`", id.trim_prefix(USER_FAULT_PREFIX)))
         }
         _ => None,
     }

@@ -171,7 +171,8 @@ impl Scenario {
     /// Lists the first instance of each service of a service graph.
     pub(crate) fn first_instances(&self) -> Vec<Address> {
         let ProtocolSpec::Mesh(spec) = &self.protocol else { return Vec::new() };
-        let parts = ServiceGraph::new(spec).services.into_iter().filter(|part| !part.is_outside());
+        let parts =
+            ServiceGraph::new(spec).services.into_iter().filter(|part| !part.is_traffic_source());
         parts.map(|part| Address::Node(part.first_instance)).collect()
     }
 
@@ -209,7 +210,7 @@ pub(crate) fn infer_node_count(
 /// Replaces the service names in a fault's targets with node addresses. Names that match no service
 /// are left in a `Target::Named`.
 pub(crate) fn resolve_targets(scenario: &Scenario, fault: &FaultSpec) -> FaultSpec {
-    if !fault.aims(|target| matches!(target, Target::Named(_))) {
+    if !fault.any_target(|target| matches!(target, Target::Named(_))) {
         return fault.clone();
     }
     let names = Names::of(scenario);
@@ -310,7 +311,7 @@ pub(crate) fn validate_graph(spec: &MeshSpec) -> Checked {
 
 /// Creates one client for each traffic source.
 pub(crate) fn users(graph: &ServiceGraph) -> Vec<Users> {
-    let sources = graph.services.iter().filter(|part| part.is_outside());
+    let sources = graph.services.iter().filter(|part| part.is_traffic_source());
     sources.map(|source| client(graph, source)).collect()
 }
 

@@ -195,8 +195,8 @@ impl<'a> TokenizedScenario<'a> {
         self.field(self.field(at, DEPENDENCIES)?, name)
     }
 
-    /// Finds the field of the struct at token `at` that a file may also call `alias`, as it may call
-    /// `success` `availability`. The parser names that field if the struct has both names.
+    /// Finds the field of the struct at token `at` that a file may also call `alias`, as it may
+    /// call `success` `availability`. The parser names that field if the struct has both names.
     fn field_with_alias(&self, at: usize, alias: &str) -> Option<usize> {
         let accepted = self.accepted_fields(at)?;
         let alias = accepted.names.iter().find(|field| is_name_of(alias, field))?;

@@ -130,7 +130,7 @@ impl RequestGroup {
             groups.push((RequestGroup::Kind(Kind((index + 1) as u8)), name.as_str()));
         }
         for (index, part) in graph.services.iter().enumerate() {
-            if part.is_outside() {
+            if part.is_traffic_source() {
                 groups.push((RequestGroup::Source(index), part.name.as_str()));
             }
         }

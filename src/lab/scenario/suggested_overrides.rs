@@ -69,7 +69,7 @@ pub(crate) fn useful_timeouts(scenario: &Scenario, faulty: &[Address]) -> Vec<St
     let callers = graph
         .services
         .iter()
-        .filter(|part| !part.is_outside() && part.spec.message_queue.is_none());
+        .filter(|part| !part.is_traffic_source() && part.spec.message_queue.is_none());
 
     let mut settings = Vec::new();
     for caller in callers {
@@ -216,7 +216,7 @@ fn dependency_overrides(
     callee: &ResolvedService,
 ) -> Vec<String> {
     let path = format!("{}.{}", caller.name, callee.name);
-    let is_service = !caller.is_outside();
+    let is_service = !caller.is_traffic_source();
     let mut settings = Vec::new();
 
     if let Some(breaker) = dependency.circuit_breaker {
@@ -315,7 +315,7 @@ fn breaker_overrides(path: &str, breaker: BreakerSpec) -> Vec<String> {
 /// Suggests twice the replicas, a short queue and, if there are several instances, health checks
 /// that are ten times as frequent.
 fn service_overrides(part: &ResolvedService) -> Vec<String> {
-    if part.is_outside() {
+    if part.is_traffic_source() {
         return Vec::new();
     }
     let ResolvedService { name, spec, min_instances, .. } = part;

@@ -1,32 +1,11 @@
-//! The current voting members. With membership changes, these may be a subset of the nodes.
+//! The current quorum. With membership changes, its voters may be a subset of the nodes.
 
 use crate::lab::Scenario;
 use crate::protocols::facts::{Quorum, Switches};
 use crate::protocols::{ProtocolSpec, raft};
 use crate::sim::{NodeSnapshot, Role};
 
-/// The voting members, and how many of them may be unavailable.
-#[derive(Clone, Debug)]
-pub struct VotingMembers<'a> {
-    /// The voting nodes, in address order.
-    pub nodes: Vec<&'a NodeSnapshot>,
-    /// Number of voting nodes that may be unavailable while writes still commit.
-    pub spare: usize,
-}
-
 impl Scenario {
-    /// Returns the voting members among `nodes`.
-    pub fn deciders<'a>(&self, nodes: &'a [NodeSnapshot]) -> VotingMembers<'a> {
-        // If the protocol has no quorum, count all nodes, and use the number of crashes that it
-        // tolerates.
-        let Some(quorum) = self.current_quorum(nodes, &[]) else {
-            let spare = usize::from(self.bound().crashed);
-            return VotingMembers { nodes: nodes.iter().collect(), spare };
-        };
-        let votes = |node: &&NodeSnapshot| quorum.voters.binary_search(&node.address).is_ok();
-        VotingMembers { nodes: nodes.iter().filter(votes).collect(), spare: quorum.spare() }
-    }
-
     /// Returns the quorum after the membership changes and switch changes so far.
     pub(crate) fn current_quorum(
         &self,

@@ -275,7 +275,7 @@ impl Session {
         let mut faults = Vec::new();
         for (id, mut status) in latest_statuses {
             let Some(mut fault) = self.faults.get(&id).cloned() else { continue };
-            if status == FaultStatus::Dormant && activations.contains_key(&id) {
+            if status == FaultStatus::Latent && activations.contains_key(&id) {
                 status = FaultStatus::Active;
             }
             // A fault that a script line injects begins when the line acts, which is not known in

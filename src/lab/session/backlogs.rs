@@ -1,5 +1,5 @@
-//! The periods in which a node had a long queue. The trace does not record the length of a queue, so
-//! it is sampled whenever a node handles a message.
+//! The periods in which a node had a long queue. The trace does not record the length of a queue,
+//! so it is sampled whenever a node handles a message.
 
 use imbl::Vector;
 

@@ -78,7 +78,7 @@ impl Fault {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FaultStatus {
     /// The fault is latent: it has been injected, but has had no effect yet.
-    Dormant,
+    Latent,
     /// The fault has affected at least one event.
     Active,
     /// The fault has been removed, although its effects may persist.
@@ -89,23 +89,15 @@ impl FaultStatus {
     /// Returns the display name. [`FaultStatus::name`] is the name in JSON output.
     pub(crate) const fn title(self) -> &'static str {
         match self {
-            FaultStatus::Dormant => "latent",
+            FaultStatus::Latent => "latent",
             status => status.name(),
-        }
-    }
-
-    pub const fn glyph(self) -> char {
-        match self {
-            FaultStatus::Dormant => '○',
-            FaultStatus::Active => '●',
-            FaultStatus::Healed => '◌',
         }
     }
 
     /// Returns the name used in JSON output.
     pub const fn name(self) -> &'static str {
         match self {
-            FaultStatus::Dormant => "dormant",
+            FaultStatus::Latent => "dormant",
             FaultStatus::Active => "active",
             FaultStatus::Healed => "healed",
         }
@@ -114,7 +106,7 @@ impl FaultStatus {
 
 /// Describes a change to the cluster membership toggle: "membership change requested" if `on`,
 /// otherwise "membership change reverted". Returns `None` if `switch` names another toggle.
-pub fn asked_for(switch: &str, on: bool) -> Option<&'static str> {
+pub fn describe_membership_change(switch: &str, on: bool) -> Option<&'static str> {
     let description = if on { "membership change requested" } else { "membership change reverted" };
     (switch == NEXT_MEMBERS).then_some(description)
 }

@@ -199,22 +199,22 @@ impl Session {
     /// is invalid, or if it would do nothing (a *miss*).
     pub(crate) fn try_sentence(&self, text: &str) -> Result<Sentence, Problem> {
         let sentence = validate::read(&self.scenario, text, self.custom.is_some())?;
-        let line = self.next_line();
+        let index = self.next_line();
 
         let is_start = matches!(sentence, Sentence::Start { .. });
         require(!is_start, &[], "the nodes have already started", "this line in a scenario file")?;
         // Reserve the last line for restarting the clock.
-        let has_room = line + 1 < LINES_MAX || sentence == Sentence::StartClock;
+        let has_room = index + 1 < LINES_MAX || sentence == Sentence::StartClock;
         require(has_room, &[], "the script is full", format!("at most {LINES_MAX} lines"))?;
 
-        let script_line = ScriptLine { line, fault: None, sentence: sentence.clone() };
+        let script_line = ScriptLine { index, fault: None, sentence: sentence.clone() };
         let mut fork = self.world().fork();
         let mut sink = TraceSink::new(TraceLevel::Nothing);
         fork.apply(fork.now() + Span(1), &Input::Script(script_line), &mut sink);
 
         if let Some(director) = Director::of(&*fork)
             && let Some((missed_line, miss)) = director.misses.last()
-            && *missed_line == line
+            && *missed_line == index
         {
             return Err(validate::describe(miss));
         }
@@ -235,7 +235,7 @@ impl Session {
         if let Some(spec) = self.scenario.fault_of(sentence, is_timed) {
             fault = Some(self.register_user_fault(spec, at));
         }
-        let script_line = ScriptLine { line: self.next_line(), fault, sentence: sentence.clone() };
+        let script_line = ScriptLine { index: self.next_line(), fault, sentence: sentence.clone() };
         CommandInput { input: script_line.into_input(at), fault }
     }
 

@@ -14,7 +14,7 @@ use std::fmt;
 
 use imbl::OrdMap;
 
-use super::command::asked_for;
+use super::command::describe_membership_change;
 use super::outage_or_gray_failure;
 use crate::english;
 use crate::lab::Session;
@@ -342,7 +342,7 @@ impl fmt::Display for Milestone {
 }
 
 fn write_switch(f: &mut fmt::Formatter<'_>, switch: &str, on: bool) -> fmt::Result {
-    if let Some(membership_change) = asked_for(switch, on) {
+    if let Some(membership_change) = describe_membership_change(switch, on) {
         return f.write_str(membership_change);
     }
     let state = if on { "on" } else { "off" };

@@ -313,7 +313,7 @@ impl Timeline {
     fn limit_snapshot_memory(&mut self) {
         while self.snapshots.values().map(|snapshot| snapshot.size()).sum::<usize>() > PENDING_MAX {
             let steps: Vec<u64> = self.snapshots.keys().copied().collect();
-            let closest = steps.windows(3).min_by_key(|neighbours| neighbours[2] - neighbours[0]);
+            let closest = steps.array_windows().min_by_key(|[before, _, after]| after - before);
             let Some([_, middle, _]) = closest else { break };
             self.snapshots.remove(middle);
         }
@@ -422,7 +422,7 @@ impl History {
     fn log_fault_event(&mut self, record: &Record) {
         match record.what {
             EventKind::Injected(fault) => {
-                let status = FaultStatus::Dormant;
+                let status = FaultStatus::Latent;
                 self.status_changes.push_back(StatusChange { record: record.id, fault, status });
             }
             EventKind::Healed(fault) => {
@@ -430,7 +430,7 @@ impl History {
                 self.status_changes.push_back(StatusChange { record: record.id, fault, status });
             }
             // One of the fault's low-level effects was applied.
-            EventKind::PrimitiveApplied { fault, primitive: ref primitive } => {
+            EventKind::PrimitiveApplied { fault, ref primitive } => {
                 if !self.fault_targets.contains_key(&fault)
                     && let Some(target_nodes) = primitive.targets()
                 {

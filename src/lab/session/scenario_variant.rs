@@ -256,11 +256,6 @@ impl Change {
             other => other.id(),
         }
     }
-
-    /// Returns `true` for every change except one that turns a feature toggle off.
-    pub fn adds(&self) -> bool {
-        !matches!(self, Change::Switch { on: false, .. })
-    }
 }
 
 impl fmt::Display for Change {

@@ -275,7 +275,7 @@ impl InstanceState {
         match event {
             EventKind::Booted => *self = InstanceState::default(),
             EventKind::StateChanged(process_state) => {
-                self.is_down = *process_state != ProcessState::Up
+                self.is_down = *process_state != ProcessState::Up;
             }
             EventKind::Noted(event) => self.observe_event(event),
             EventKind::Call(event) => self.count_message(*event),

@@ -49,7 +49,7 @@ pub(super) fn describe_terse(report: &ClientReport) -> String {
 }
 
 fn describe_circuit(call: CallId, node: Option<Address>, state: Circuit) -> String {
-    let for_node = node.map_or_else(String::new, |node| format!(" for {node}"));
+    let for_node = node.map_or_default(|node| format!(" for {node}"));
     format!("{}: circuit breaker{for_node} {}", call.client, state.name())
 }
 

@@ -5,8 +5,8 @@
 //! | `describe_effect` | What the fault did | `n1 paused` |
 //! | `describe_with_status` | The same, allowing for latent faults | `n1 is set to leak memory` |
 //! | `fault_name` | Its class and variant | `timing: GC pause` |
-//! | `loud` | A banner for the moment of injection | `PAUSED` |
-//! | `mark` | A label for a node's box | `GC pause` |
+//! | `headline_word` | A banner for the moment of injection | `PAUSED` |
+//! | `short_name` | A label for a node's box | `GC pause` |
 //!
 //! A fault's `FaultSpec` may name its target by role, such as "the leader". The session knows which
 //! nodes that turned out to be, and descriptions name those.
@@ -19,12 +19,11 @@ use std::fmt::Display;
 
 use itertools::Itertools;
 
-pub use super::findings::found;
 pub(crate) use super::findings::headline;
 use crate::english;
 use crate::faults::{Change, Cut, Effect, FaultSpec, Target};
 use crate::lab::session::Session;
-pub use crate::lab::session::command::asked_for;
+pub use crate::lab::session::command::describe_membership_change;
 use crate::lab::session::command::{Fault, FaultStatus};
 use crate::oracles::finding::format_exact;
 use crate::sim::injection::trigger::TriggerEvent;
@@ -164,7 +163,7 @@ pub(crate) fn describe_with_status(
 ) -> String {
     use FaultSpec as F;
     let targets = session.targets_of(fault.id).unwrap_or_default();
-    if status != FaultStatus::Dormant || targets.is_empty() {
+    if status != FaultStatus::Latent || targets.is_empty() {
         return describe_effect(session, fault);
     }
 
@@ -446,7 +445,7 @@ pub const fn lasts(spec: &FaultSpec) -> Option<Span> {
 
 /// Returns the upper-case banner for a fault that was just injected, such as `CRASHED`, in at most
 /// ten characters.
-pub fn loud(spec: &FaultSpec) -> &'static str {
+pub fn headline_word(spec: &FaultSpec) -> &'static str {
     use FaultSpec as F;
     match spec {
         F::CrashStop { .. } | F::CrashRecovery { .. } => "CRASHED",
@@ -475,13 +474,13 @@ pub fn loud(spec: &FaultSpec) -> &'static str {
         F::SoftwareBug { .. } => "BUG",
         F::Surge { .. } | F::Burst { .. } => "OVERLOAD",
         F::Partition { .. } => "PARTITION",
-        F::After { fault, .. } => loud(fault),
+        F::After { fault, .. } => headline_word(fault),
     }
 }
 
 /// Names a fault's variant in at most twelve characters, so that the name fits in the smallest node
 /// boxes on the screen.
-pub const fn mark(spec: &FaultSpec) -> &'static str {
+pub const fn short_name(spec: &FaultSpec) -> &'static str {
     use FaultSpec as F;
     match spec {
         F::CrashStop { .. } => "crash-stop",
@@ -529,7 +528,7 @@ pub const fn mark(spec: &FaultSpec) -> &'static str {
         F::Partition { kind: Cut::Partial, .. } => "partial",
         F::Partition { kind: Cut::CannotSend, .. } => "no outbound",
         F::Partition { kind: Cut::CannotReceive, .. } => "no inbound",
-        F::After { fault, .. } => mark(fault),
+        F::After { fault, .. } => short_name(fault),
     }
 }
 
@@ -563,8 +562,8 @@ mod tests {
             let is_of_all = matches!(spec, FaultSpec::Surge { .. } | FaultSpec::Burst { .. });
             assert!(text.contains("n1") || is_of_all, "{text}");
             assert!(text.len() <= 44, "{text}");
-            assert!(mark(&spec).len() <= 12, "{}", variant.name);
-            assert!(loud(&spec).len() <= 10, "{}", variant.name);
+            assert!(short_name(&spec).len() <= 12, "{}", variant.name);
+            assert!(headline_word(&spec).len() <= 10, "{}", variant.name);
         }
     }
 

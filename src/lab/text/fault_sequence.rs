@@ -98,8 +98,8 @@ pub(crate) struct FaultTitles {
     pub variant: &'static str,
 }
 
-/// Names a fault by what it did in the run. A crash-stop that was healed, by a script's `restart` or
-/// otherwise, was a crash-recovery.
+/// Names a fault by what it did in the run. A crash-stop that was healed, by a script's `restart`
+/// or otherwise, was a crash-recovery.
 pub(crate) fn observed_titles(session: &Session, fault: &Fault) -> FaultTitles {
     let class = faults::class(&fault.spec).title();
     let variant = fault.spec.title();

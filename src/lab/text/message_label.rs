@@ -90,7 +90,8 @@ pub(crate) fn short_name(summary: &MessageSummary, cause: Option<&MessageSummary
     both_names(summary, cause, &ValueNames::default()).short
 }
 
-/// Returns the `message_name` and the `short_name` of a message, with the values named as in its run.
+/// Returns the `message_name` and the `short_name` of a message, with the values named as in its
+/// run.
 pub(crate) fn both_names(
     summary: &MessageSummary,
     cause: Option<&MessageSummary>,

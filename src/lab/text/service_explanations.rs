@@ -70,7 +70,7 @@ impl<'a> Edge<'a> {
         let callee = &self.callee.name;
         let mut pools = Vec::new();
         for service in &self.graph.services {
-            if !service.is_outside()
+            if !service.is_traffic_source()
                 && let Some(policy) = service.spec.depends_on.get(callee)
             {
                 let instances = service.spec.replicas;

@@ -9,7 +9,7 @@
 use itertools::Itertools;
 
 use super::durations::format_duration;
-use super::fault_descriptions::{asked_for, contained, remark};
+use super::fault_descriptions::{contained, describe_membership_change, remark};
 use super::{
     client_reports, decisions, fault_primitives, message_label, service_events, values::ValueNames,
 };
@@ -120,7 +120,7 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
 
 /// Describes a feature toggle being turned on or off.
 pub(crate) fn describe_toggle(switch: &str, on: bool, tense: Tense) -> String {
-    if let Some(command) = asked_for(switch, on) {
+    if let Some(command) = describe_membership_change(switch, on) {
         return command.to_owned();
     }
     let is = tense.pick("is", "was");
@@ -344,37 +344,7 @@ pub fn withheld(why: DropReason) -> String {
         DropReason::LinkDown => "link down".to_owned(),
         DropReason::Shed => "load shedding".to_owned(),
         DropReason::Expired => "deadline expired".to_owned(),
-        DropReason::Unsent => "sender crashed before fsync".to_owned(),
     }
-}
-
-/// Makes trace text easier to read: `c3#9` becomes "c3's request 9", and milliseconds are rounded
-/// up to one decimal place.
-pub fn plain(text: &str) -> String {
-    text.split(' ').map(plain_word).join(" ")
-}
-
-/// Rewrites one word if it is a request's id or a time in milliseconds, and keeps its punctuation.
-fn plain_word(word: &str) -> String {
-    let stem = word.trim_end_matches(|letter: char| letter.is_ascii_punctuation());
-    let punctuation = &word[stem.len()..];
-
-    // A request's id may end with the number of an attempt, as in `c3#9.2`.
-    if let Some((client, numbers)) = stem.split_once('#') {
-        let serial = numbers.split('.').next().unwrap_or_default();
-        if client.starts_with('c') && serial.parse::<u32>().is_ok() {
-            return format!("{client}'s request {serial}{punctuation}");
-        }
-    }
-
-    if stem.ends_with("ms")
-        && let Ok(Span(micros)) = Span::parse(stem)
-    {
-        // Round up, so that a latency just over its limit is not displayed as equal to the limit.
-        let millis = micros.next_multiple_of(100) as f64 / 1e3;
-        return format!("{millis} ms{punctuation}");
-    }
-    word.to_owned()
 }
 
 #[cfg(test)]
@@ -439,15 +409,5 @@ mod tests {
         for (words, note, text) in cases {
             assert_eq!(describe(&record(3, EventKind::Noted(note)), words), text);
         }
-    }
-
-    #[test]
-    fn plain_expands_request_ids_and_rounds_times() {
-        let text = "← c3#9 was answered after 265.179ms, not within 250ms";
-        let plainer = "← c3's request 9 was answered after 265.2 ms, not within 250 ms";
-        assert_eq!(plain(text), plainer);
-        assert_eq!(plain("took 250.004ms, SLO 250ms"), "took 250.1 ms, SLO 250 ms");
-        assert_eq!(plain("n3 voted YES on c3#8.2."), "n3 voted YES on c3's request 8.");
-        assert_eq!(plain("(n1#2 k1 := 3.5)"), "(n1#2 k1 := 3.5)");
     }
 }

@@ -84,25 +84,6 @@ impl MessagePath {
         }
     }
 
-    /// Returns how far the message has travelled at time `at`, on a scale from 0 (sent) to `steps`
-    /// (arrived). Returns `None` if it is not in flight at that time.
-    ///
-    /// A message queued at its recipient counts as arrived. The network drops a message at the
-    /// instant when it is sent, although a view may draw it as getting halfway.
-    pub fn gone(&self, at: Instant, steps: u64) -> Option<u64> {
-        let until = match self.end {
-            End::Open { due } => due.unwrap_or(self.sent_at),
-            End::Arrived { at: end, .. } | End::Lost { at: end, .. } => end,
-        };
-        if at < self.sent_at || self.ended_at().is_some_and(|end| at > end) {
-            return None;
-        }
-        let duration = until.since(self.sent_at).0;
-        let elapsed = at.since(self.sent_at).0.min(duration);
-        // A journey that takes no time is complete.
-        Some(elapsed.saturating_mul(steps).checked_div(duration).unwrap_or(steps))
-    }
-
     /// Returns a short label for the message.
     pub fn label(&self, session: &Session) -> String {
         let name = session.message_name(self.sent).map(|label| label.full);
@@ -270,7 +251,6 @@ fn find_path(paths: &mut [MessagePath], sent: EventId) -> Option<&mut MessagePat
 /// `fault` is the trace record of the fault that caused the drop, if any.
 pub(super) fn drop_location(why: DropReason, fault: Option<&Record>) -> DropPoint {
     match why {
-        DropReason::Unsent => DropPoint::Sender,
         DropReason::Network | DropReason::Congested | DropReason::LinkDown => DropPoint::Link,
         DropReason::Down
         | DropReason::Overflow
@@ -331,7 +311,7 @@ mod tests {
         session.seek(Seek::Time(Instant(640_000)));
         let scene = session.snapshot();
         let before = travelling(&session, &scene, scene.now);
-        assert!(before.iter().any(|journey| journey.gone(scene.now, 100).is_some()));
+        assert!(before.iter().any(|journey| journey.ended_at().is_none_or(|end| end >= scene.now)));
         session.seek(Seek::End);
         session.seek(Seek::Time(Instant(640_000)));
         assert_eq!(travelling(&session, &session.snapshot(), scene.now), before);

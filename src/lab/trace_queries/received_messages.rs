@@ -47,8 +47,8 @@ pub fn latest_messages(session: &Session, members: &[Address]) -> BTreeMap<Addre
     latest
 }
 
-/// Returns the earliest time that [`latest_messages`] can see, since it scans only the most recent trace
-/// records. Returns `None` if those records cover the whole run.
+/// Returns the earliest time that [`latest_messages`] can see, since it scans only the most recent
+/// trace records. Returns `None` if those records cover the whole run.
 pub(crate) fn earliest_scanned(session: &Session) -> Option<Instant> {
     let limit = EventId(session.next_record().0.saturating_sub(RECORDS_MAX as u32));
     let first = limit.max(session.memory_begins());

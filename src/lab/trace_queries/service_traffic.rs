@@ -36,13 +36,6 @@ impl EdgeTraffic {
             errors: stats.per_second(counts.failures() - timeouts),
         }
     }
-
-    /// Returns the percentage of attempts that timed out or failed.
-    pub fn bad_percent(&self) -> f64 {
-        let bad = self.timeouts + self.errors;
-        // Errors include attempts that were never sent, so `bad` can exceed `calls`.
-        if bad > 0.0 { (bad * 100.0 / self.calls.max(bad)).min(100.0) } else { 0.0 }
-    }
 }
 
 /// Traffic from a group of external clients, as rates per second.
@@ -107,7 +100,7 @@ impl Flow {
                 };
                 calls.insert((caller, callee), meter.edge((caller, callee), now, timeout));
             }
-            if service.is_outside() {
+            if service.is_traffic_source() {
                 requests.insert(caller, meter.source(caller, now));
             }
         }
@@ -221,8 +214,9 @@ mod tests {
         session.advance_to(Instant(19_000_000), u64::MAX);
         let flow = Flow::of(&session).expect("it is a system");
         assert_eq!(flow.layers(), [[0], [1], [2], [3]]);
-        let calm =
-            |way: &EdgeTraffic| (70.0..130.0).contains(&way.calls) && way.bad_percent() < 1.0;
+        let calm = |way: &EdgeTraffic| {
+            (70.0..130.0).contains(&way.calls) && way.timeouts + way.errors < 1.0
+        };
         assert!(flow.edges.len() == 3 && flow.edges.values().all(calm), "{:?}", flow.edges);
         assert!(flow.visits[&0].bad_percent() < 1.0, "{:?}", flow.visits);
         session.advance_to(Instant(28_000_000), u64::MAX);

@@ -132,7 +132,7 @@ fn of_services(graph: &ServiceGraph, faulty: Option<Address>) -> Vec<Number> {
     let with_fault =
         services.iter().position(|service| service.instances().any(|node| Some(node) == faulty));
     // An outside service is a traffic source, which stands for the clients.
-    let last = services.iter().rposition(|service| !service.is_outside());
+    let last = services.iter().rposition(|service| !service.is_traffic_source());
     let Some(index) = with_fault.or(last) else { return Vec::new() };
     let name = &services[index].name;
 
@@ -152,7 +152,7 @@ fn of_services(graph: &ServiceGraph, faulty: Option<Address>) -> Vec<Number> {
         path: format!("{name}.replicas"),
         title: format!("number of replicas of {name}"),
     });
-    if let Some(source) = services.iter().find(|service| service.is_outside()) {
+    if let Some(source) = services.iter().find(|service| service.is_traffic_source()) {
         numbers.push(Number {
             path: format!("{}.rate", source.name),
             title: format!("request rate of {}", source.name),

@@ -183,7 +183,7 @@ impl Collector<'_> {
                 // `--set` lets a path omit a service's `depends_on`, and `fault`, so list their
                 // contents without that name.
                 DEPENDENCIES if self.tokens.token_text(value) == "{" => {
-                    self.add_items(prefix, value)
+                    self.add_items(prefix, value);
                 }
                 "fault" => self.add_fields(prefix, value),
                 _ if self.tokens.shadowing_dependency(at, &field).is_some() => {

@@ -5,7 +5,7 @@ use crate::faults::{FAULTS, FaultSpec, Target};
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::session::same_targets::for_rerun;
-use crate::lab::text::fault_descriptions::mark;
+use crate::lab::text::fault_descriptions::short_name;
 use crate::lab::{Change, ComparisonRun, RunCommand, Scenario, Session, read_scenario};
 use crate::mechanisms::catalogue::{monitoring, overload};
 use crate::protocols::PROTOCOLS;
@@ -169,7 +169,11 @@ fn a_split_has_the_target_on_a_side_that_is_no_majority() {
         for target in (1..=nodes).map(Address::Node) {
             let mut session = Session::new(Scenario { nodes, ..scenario("steady") }, 1);
             let fault = (SPLIT.make)(&Target::Node(target), nodes);
-            assert_eq!(mark(&fault) == "isolated", nodes < 4, "a node with company is not alone");
+            assert_eq!(
+                short_name(&fault) == "isolated",
+                nodes < 4,
+                "a node with company is not alone"
+            );
             session.apply(RunCommand::Inject { fault, heal_after: None });
             let links = session.snapshot().links;
             let unreachable = links.iter().filter(|link| link.cut && link.from == target).count();

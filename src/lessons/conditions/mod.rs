@@ -1,13 +1,13 @@
 //! Evaluates predicates against a run, finding the trace record that made each one true.
 //!
-//! For example, `Leads(Node("n2"))` matches the record in which `n2` became the leader. A lesson
+//! For example, `Leads(Node("n2"))` matches the record in which `n2` became the leader. An exercise
 //! step can save such a [`Match`] under a name, for later predicates and text to refer to. A
 //! *finding* is a violation that an oracle (correctness checker) has reported.
 //!
 //! [`Predicate::holds`] is the entry point. It takes a [`PredicateContext`], which says which run
-//! to search and from which record on. In a trace record, `what` is the event and `node` is the node
-//! or client at which it occurred. For the present state of the nodes, `Session::snapshot` gives each
-//! node's process state, role and epoch.
+//! to search and from which record on. In a trace record, `what` is the event and `node` is the
+//! node or client at which it occurred. For the present state of the nodes, `Session::snapshot`
+//! gives each node's process state, role and epoch.
 
 mod describe;
 pub mod predicate;
@@ -26,7 +26,7 @@ use crate::sim::{
     ProcessState, ProtocolEvent, Record, Role, Span,
 };
 
-/// The record that made a predicate true, with the values that lesson text can refer to.
+/// The record that made a predicate true, with the values that exercise text can refer to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Match {
     /// ID of the trace record that made the predicate true.
@@ -59,22 +59,22 @@ impl Match {
     }
 }
 
-/// The events that lesson steps have named, keyed by name, so that later predicates and
+/// The events that exercise steps have named, keyed by name, so that later predicates and
 /// placeholders can refer to them.
 pub type NamedEvents = BTreeMap<String, Match>;
 
-/// A run other than the lesson's current one, kept so that later steps can query or continue it. It
-/// comes from an earlier lesson step or from a side-by-side comparison.
+/// A run other than the exercise's current one, kept so that later steps can query or continue it.
+/// It comes from an earlier exercise step or from a side-by-side comparison.
 #[derive(Clone, Debug)]
 pub struct SideRun {
-    /// The state of the run when the lesson step that used it ended.
+    /// The state of the run when the exercise step that used it ended.
     pub final_state: Session,
     /// The run at the furthest point that was simulated. The runs of a side-by-side comparison are
     /// simulated ahead, so for them this is later than `final_state`.
     pub session: Session,
     /// The trace record and the time at which this run branched off from its parent run.
     pub since: (EventId, Instant),
-    /// The events of this run that lesson steps have named.
+    /// The events of this run that exercise steps have named.
     pub named_events: NamedEvents,
 }
 
@@ -387,7 +387,7 @@ impl Predicate {
                 Predicate::Contained { by, at },
                 EventKind::Noted(ProtocolEvent::Contained { by: mechanism, .. }),
             ) => {
-                // A lesson may name the mechanism by its identifier or by its display title.
+                // An exercise may name the mechanism by its identifier or by its display title.
                 (by == mechanism || by == crate::mechanisms::title(mechanism))
                     && context.matches_node(at, record.who)
             }
@@ -499,7 +499,7 @@ fn match_fault(
     let injected = injection(session, fault.id)?;
     let record = match status {
         FaultStatus::Active => session.activation_of(fault.id).unwrap_or(injected),
-        FaultStatus::Dormant | FaultStatus::Healed => injected,
+        FaultStatus::Latent | FaultStatus::Healed => injected,
     };
     let at = session.record(record).map_or(fault.at, |record| record.at);
     let text = fault_descriptions::describe_effect(session, &fault);

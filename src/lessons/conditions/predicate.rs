@@ -1,9 +1,9 @@
 //! The file format of predicates over a run. The `conditions` module evaluates them.
 //!
 //! Most predicates describe history, and match the first record of an event. A few describe the
-//! current state (`Fault`, `NodeState`, `Leads`). Most lesson steps consider only the events since the
-//! step began, but an `Explain` step considers the whole run. `After` starts from a named event,
-//! and `In` evaluates in another run.
+//! current state (`Fault`, `NodeState`, `Leads`). Most exercise steps consider only the events
+//! since the step began, but an `Explain` step considers the whole run. `After` starts from a named
+//! event, and `In` evaluates in another run.
 
 use serde::{Deserialize, Serialize};
 
@@ -89,8 +89,8 @@ pub enum Predicate {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         slower: Option<Span>,
     },
-    /// Matches the response with the highest latency. If a lesson names the match `worst`, its text
-    /// can show that latency with the placeholder `{worst.took}`.
+    /// Matches the response with the highest latency. If an exercise names the match `worst`, its
+    /// text can show that latency with the placeholder `{worst.took}`.
     Slowest,
     /// One node received a message from another. For example, `Heard(from: Node("n1"))` matches the
     /// first delivered message from `n1`. Messages that were already in flight when the predicate's
@@ -115,23 +115,23 @@ pub enum Predicate {
     Any(Vec<Predicate>),
     /// The nested predicate does not hold.
     Not(Box<Predicate>),
-    /// `Event("crash")` holds if an earlier lesson step recorded an event under the name `crash`.
+    /// `Event("crash")` holds if an earlier exercise step recorded an event under the name `crash`.
     /// It stays true whatever happens afterwards.
     Event(String),
-    /// `After("crash", p)` holds if the predicate `p` holds after the event that a lesson step
+    /// `After("crash", p)` holds if the predicate `p` holds after the event that an exercise step
     /// recorded under the name `crash`.
     After(String, Box<Predicate>),
     /// `In("name", p)` holds if the predicate `p` holds in another run. `name` is either one run of
-    /// a side-by-side comparison or an earlier lesson step. A step's name selects the run as it was
-    /// when that step ended.
+    /// a side-by-side comparison or an earlier exercise step. A step's name selects the run as it
+    /// was when that step ended.
     In(String, Box<Predicate>),
-    /// The side-by-side runs of a `Compare` lesson step diverge. Valid only as that step's stop
+    /// The side-by-side runs of a `Compare` exercise step diverge. Valid only as that step's stop
     /// condition, `until`.
     #[serde(alias = "Parts")]
     Diverged,
 }
 
-/// Selects the nodes that a predicate or lesson step refers to, such as `Node("n2")` or `Leader`.
+/// Selects the nodes that a predicate or exercise step refers to, such as `Node("n2")` or `Leader`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename = "Who")]
 pub enum NodeRef {
@@ -142,7 +142,7 @@ pub enum NodeRef {
     Node(Address),
     /// Any of several nodes: `Nodes(["n1", "n2"])`.
     Nodes(Vec<Address>),
-    /// `Same("restart")` selects the node involved in the event that an earlier lesson step
+    /// `Same("restart")` selects the node involved in the event that an earlier exercise step
     /// recorded under the name `restart`.
     Same(String),
     /// The current leader.
@@ -151,7 +151,7 @@ pub enum NodeRef {
     Follower,
 }
 
-/// The stage of a fault's lifecycle, as written in a lesson file.
+/// The stage of a fault's lifecycle, as written in an exercise file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StageName {
     /// The fault is injected but has had no effect so far (latent).
@@ -162,7 +162,7 @@ pub enum StageName {
     Healed,
 }
 
-/// A node's process state, as written in a lesson file.
+/// A node's process state, as written in an exercise file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename = "LifeName")]
 pub enum ProcessStateName {
@@ -190,7 +190,7 @@ impl StageName {
     /// Converts to the corresponding `FaultStatus`.
     pub const fn stage(self) -> FaultStatus {
         match self {
-            StageName::Dormant => FaultStatus::Dormant,
+            StageName::Dormant => FaultStatus::Latent,
             StageName::Active => FaultStatus::Active,
             StageName::Healed => FaultStatus::Healed,
         }

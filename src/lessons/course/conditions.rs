@@ -38,7 +38,7 @@ fn violation_name(session: &Session, step: &Step, property: &str) -> Option<Stri
 
 /// Returns the words in a condition such as `'vote granted'`.
 pub(super) fn message_words(condition: &Claim) -> Option<&str> {
-    condition.target.strip_prefix('\'')?.strip_suffix('\'')
+    condition.target.strip_circumfix('\'', '\'')
 }
 
 /// Returns whether the actor with this index meets a condition of a mark.
@@ -80,7 +80,8 @@ fn colour(actors: &mut [Actor], claim: &Claim, stage: usize) {
 }
 
 impl Conditions {
-    /// Adds the step's chain to a scene. It comes from the cast's `Chain` or from the field `chain`.
+    /// Adds the step's chain to a scene. It comes from the cast's `Chain` or from the field
+    /// `chain`.
     pub fn add_chain(
         &mut self,
         session: &Session,

@@ -54,8 +54,8 @@ fn unknown_run(target: &str, picture: &Picture) -> Problem {
     unknown_name_error(&[], run, "the name of one of the step's `runs`", titles)
 }
 
-/// Finds a run, a target or a value in a claim that cannot exist, whatever happens in the run. It is
-/// enough for the claim to make sense in one of the runs.
+/// Finds a run, a target or a value in a claim that cannot exist, whatever happens in the run. It
+/// is enough for the claim to make sense in one of the runs.
 pub(super) fn meaningless(claim: &Claim, picture: &Picture) -> Option<Problem> {
     // `n1.role = leader` needs a value that the target can have. A bare `n1.role` needs only a
     // target that exists. A picture has one scene for each run.

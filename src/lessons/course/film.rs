@@ -4,7 +4,7 @@
 //! A lesson's step supplies the *cast*, which lists what to draw. The cast is read after each
 //! event.
 
-use super::CourseLesson;
+use super::Lesson;
 use super::format::Step;
 use super::picture::Picture;
 use super::recorder::Recorder;
@@ -14,7 +14,7 @@ use crate::lab::{Seek, Session};
 use crate::sim::{FaultId, Instant};
 
 /// Lists the run's faults so far that the lesson has a name for.
-fn named_faults(lesson: &CourseLesson, session: &Session) -> Vec<(String, FaultId)> {
+fn named_faults(lesson: &Lesson, session: &Session) -> Vec<(String, FaultId)> {
     let mut named = Vec::new();
     for (fault, _) in session.faults() {
         if let Some((name, _)) = lesson.faults.iter().find(|(_, spec)| **spec == fault.spec) {
@@ -25,12 +25,7 @@ fn named_faults(lesson: &CourseLesson, session: &Session) -> Vec<(String, FaultI
 }
 
 /// Returns the frames from `start` to the run's present, with the cast of `step`.
-pub(crate) fn record(
-    lesson: &CourseLesson,
-    step: &Step,
-    run: &Session,
-    start: Instant,
-) -> Vec<Picture> {
+pub(crate) fn record(lesson: &Lesson, step: &Step, run: &Session, start: Instant) -> Vec<Picture> {
     let mut session = run.clone();
     session.seek(Seek::Time(start));
     let vocabulary = Vocabulary::new(&session, lesson.faults.keys().cloned().collect());

@@ -1,7 +1,7 @@
 //! The file format of a lesson. `docs/writing-lessons.md` describes it for authors.
 //!
 //! ```text
-//! CourseLesson
+//! Lesson
 //!   Step          one picture, of one run or of several side by side
 //!     Member      an item of the step's *cast*: a node, a client, a chart, ...
 //!       Part      a value that the member shows, such as its role
@@ -25,7 +25,7 @@ use crate::sim::rng::mix;
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename = "Lesson", deny_unknown_fields)]
-pub struct CourseLesson {
+pub struct Lesson {
     pub version: u32,
     pub title: String,
     #[serde(default)]
@@ -446,8 +446,8 @@ impl Beat {
         self.texts().join(" ").trim().to_owned()
     }
 
-    /// Returns the name under which the answer is stored. The prefix keeps it apart from the answers
-    /// to a lesson of the same name in an earlier format.
+    /// Returns the name under which the answer is stored. The prefix keeps it apart from the
+    /// answers to a lesson of the same name in an earlier format.
     pub fn key(&self) -> Option<String> {
         let (Beat::Ask { name, .. } | Beat::Try { name, .. }) = self else { return None };
         Some(format!("{ANSWER_PREFIX}{name}"))
@@ -531,7 +531,7 @@ impl Choice {
     }
 }
 
-impl CourseLesson {
+impl Lesson {
     pub(crate) fn beats(&self) -> impl Iterator<Item = (Place, &Beat)> {
         self.steps.iter().enumerate().flat_map(|(step_index, step)| {
             step.beats
@@ -569,7 +569,8 @@ impl CourseLesson {
         keys.join(",").bytes().fold(1, |hash, byte| mix(hash ^ u64::from(byte)))
     }
 
-    /// Lists the words that the beats introduce in bold. A reply cannot, since it may never be seen.
+    /// Lists the words that the beats introduce in bold. A reply cannot, since it may never be
+    /// seen.
     pub fn terms(&self) -> Vec<String> {
         self.beats().flat_map(|(_, beat)| markup::terms(&beat.text())).collect()
     }

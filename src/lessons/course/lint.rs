@@ -11,7 +11,7 @@ use super::evidence::{all_untrue, meaningless};
 use super::format::{Beat, path};
 use super::player::{Player, Reply};
 use super::usage::Usage;
-use super::{CourseLesson, markup};
+use super::{Lesson, markup};
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{self as PathStep, Field};
 
@@ -22,9 +22,9 @@ const WORDS_PER_MINUTE: usize = 180;
 /// The time that a decision takes, as the number of words that could be read in that time.
 const DECISION_WORDS: usize = 30;
 
-impl CourseLesson {
+impl Lesson {
     /// Plays every beat with every choice, and lists all that is untrue or does not work.
-    pub(crate) fn lint(self: &Arc<CourseLesson>) -> Vec<Problem> {
+    pub(crate) fn lint(self: &Arc<Lesson>) -> Vec<Problem> {
         let mut problems = check_pace(self);
         let mut usage = Usage::new(self.clone());
         Player::visit_all(self.clone(), &mut |player, outcomes| {
@@ -36,7 +36,7 @@ impl CourseLesson {
 }
 
 /// Checks that the texts are short, that decisions come often, and that `minutes` is enough.
-fn check_pace(lesson: &CourseLesson) -> Vec<Problem> {
+fn check_pace(lesson: &Lesson) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut without_decision = 0;
     for (place, beat) in lesson.beats() {

@@ -53,5 +53,5 @@ mod validate;
 mod values;
 
 pub(crate) use evidence::{doubtful, unfounded, untrue};
-pub use format::CourseLesson;
+pub use format::Lesson;
 pub(crate) use read::read;

@@ -3,7 +3,7 @@
 //! A move is a sentence of the script language, such as `crash n1` or `wait 100ms`, or one of the
 //! commands that only lessons have, such as `inject pause for 2s` or `until n2.role = leader`.
 
-use super::CourseLesson;
+use super::Lesson;
 use super::claim::Claim;
 use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::Problem;
@@ -39,10 +39,7 @@ pub(super) enum Move {
 
 impl Move {
     /// Reads a move, and the name of the only run that it applies to, as in `paused: wait 1s`.
-    pub fn read<'a>(
-        line: &'a str,
-        lesson: &CourseLesson,
-    ) -> Result<(Option<&'a str>, Move), Problem> {
+    pub fn read<'a>(line: &'a str, lesson: &Lesson) -> Result<(Option<&'a str>, Move), Problem> {
         // In an `until`, a colon belongs to a claim and does not follow the name of a run.
         let (only_run, text) = match line.split_once(": ") {
             Some((run, text)) if !line.to_lowercase().starts_with("until ") => (Some(run), text),
@@ -56,7 +53,7 @@ impl Move {
         Ok((only_run, parsed))
     }
 
-    fn parse(text: &str, lesson: &CourseLesson) -> Result<Move, Problem> {
+    fn parse(text: &str, lesson: &Lesson) -> Result<Move, Problem> {
         let (verb, arguments) = text.trim_start().split_once(' ').unwrap_or((text, ""));
         let parsed = match without_full_stop(verb).to_lowercase().as_str() {
             "run" => parse_span(arguments).map(Move::Run),
@@ -91,7 +88,7 @@ fn parse_span(text: &str) -> Option<Span> {
 }
 
 /// Parses `FAULT` or `FAULT for 2s`.
-fn parse_inject(arguments: &str, lesson: &CourseLesson) -> Result<Move, Problem> {
+fn parse_inject(arguments: &str, lesson: &Lesson) -> Result<Move, Problem> {
     if let Some((name, duration)) = arguments.rsplit_once(" for ")
         && let Some(heal_after) = parse_span(duration)
     {
@@ -119,7 +116,7 @@ fn parse_show(arguments: &str) -> Move {
 }
 
 /// Finds a name among the lesson's `faults`, as it is written or else without its full stop.
-fn fault_name(written: &str, lesson: &CourseLesson) -> Result<String, Problem> {
+fn fault_name(written: &str, lesson: &Lesson) -> Result<String, Problem> {
     for name in [written, without_full_stop(written)] {
         if lesson.faults.contains_key(name) {
             return Ok(name.to_owned());

@@ -248,7 +248,8 @@ impl<'a> Reader<'a> {
         lines
     }
 
-    /// Returns how much of the election timeout is left. It stands still while the clock is stopped.
+    /// Returns how much of the election timeout is left. It stands still while the clock is
+    /// stopped.
     fn timer(&self, node: Address) -> Option<Cell> {
         let mut timers = self.session.timers(node).into_iter();
         let timer =
@@ -482,7 +483,7 @@ impl<'a> Reader<'a> {
                 let slowest = series::slowest(self.session, counts.since);
                 labelled(
                     "slowest",
-                    slowest.map_or_else(String::new, durations::format_duration),
+                    slowest.map_or_default(durations::format_duration),
                     DURATION_WIDTH,
                 )
             }
@@ -517,7 +518,8 @@ impl<'a> Reader<'a> {
         Some(line)
     }
 
-    /// Reads the parts of `who`, or else those of the whole system. Leaves out a part that it lacks.
+    /// Reads the parts of `who`, or else those of the whole system. Leaves out a part that it
+    /// lacks.
     pub fn lines(&self, who: Option<Address>, parts: &[Part]) -> Vec<Line> {
         let mut lines = Vec::new();
         for part in parts {

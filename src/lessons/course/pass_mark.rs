@@ -1,12 +1,12 @@
 //! The number of right answers that a learner needs to pass a lesson.
 
-use super::CourseLesson;
+use super::Lesson;
 use crate::lessons::tutor::Score;
 
 /// Guessing must pass less often than this.
 const GUESSING_MAX: f64 = 0.1;
 
-impl CourseLesson {
+impl Lesson {
     /// Returns two thirds of the questions, or more if guessing would reach that too often.
     pub(crate) fn pass_mark(&self) -> usize {
         let chances = self.guessing_chances();

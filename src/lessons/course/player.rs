@@ -18,7 +18,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::CourseLesson;
+use super::Lesson;
 use super::format::{Beat, Choice, Place, Step};
 use super::markup::{BeatText, Phrase};
 use super::turn::Chosen;
@@ -38,7 +38,7 @@ pub(crate) struct StepCount {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Player {
-    pub lesson: Arc<CourseLesson>,
+    pub lesson: Arc<Lesson>,
     /// The beats so far. Never empty. They are shared, so that a copy of the player is cheap.
     turns: Vec<Arc<Turn>>,
     /// The index of the first turn's beat. A resumed lesson plays earlier beats only if the learner
@@ -64,7 +64,7 @@ pub(crate) struct MissedQuestion<'a> {
 }
 
 /// Returns the index of the beat that follows the decisions which are answered without a gap.
-fn resume_index(lesson: &CourseLesson, answers: &BTreeMap<String, Answer>) -> usize {
+fn resume_index(lesson: &Lesson, answers: &BTreeMap<String, Answer>) -> usize {
     let mut after_answers = 0;
     for (index, (_, beat)) in lesson.beats().enumerate() {
         let Some(key) = beat.key() else { continue };
@@ -84,17 +84,13 @@ pub(crate) struct Reply {
 }
 
 impl Player {
-    /// Starts a lesson after the last decision that `progress` has from the current attempt. After a
-    /// failed attempt, it starts on the last page, which offers the retry.
-    pub fn resume(lesson: Arc<CourseLesson>, progress: LessonProgress) -> Player {
+    /// Starts a lesson after the last decision that `progress` has from the current attempt. After
+    /// a failed attempt, it starts on the last page, which offers the retry.
+    pub fn resume(lesson: Arc<Lesson>, progress: LessonProgress) -> Player {
         Player::resume_with(lesson, progress, Meter::default())
     }
 
-    pub fn resume_with(
-        lesson: Arc<CourseLesson>,
-        progress: LessonProgress,
-        meter: Meter,
-    ) -> Player {
+    pub fn resume_with(lesson: Arc<Lesson>, progress: LessonProgress, meter: Meter) -> Player {
         let attempt = progress.attempt();
         let answers = progress.current_answers();
         let target = resume_index(&lesson, &answers);
@@ -117,8 +113,8 @@ impl Player {
         player
     }
 
-    /// Goes to the beat with this index, as the earlier answers have left it. Plays only the beats that
-    /// share its run.
+    /// Goes to the beat with this index, as the earlier answers have left it. Plays only the beats
+    /// that share its run.
     fn replay_to(&mut self, target: usize) {
         let start = self.lesson.start_of_run(target);
         // Start the run again, unless the current beat is on the way to the target.
@@ -199,7 +195,7 @@ impl Player {
     }
 
     /// Goes on with an edited lesson, as near to the same beat as it allows.
-    pub fn revise(&mut self, lesson: Arc<CourseLesson>) {
+    pub fn revise(&mut self, lesson: Arc<Lesson>) {
         let place = self.turn().place;
         let target = lesson.beats().take_while(|(next, _)| *next <= place).count() - 1;
         self.lesson = lesson;
@@ -497,8 +493,9 @@ impl Player {
         self.streak() >= self.shortfall()
     }
 
-    /// Calls `visit` with each beat, before and after each of its choices. Goes on from the right one.
-    pub fn visit_all(lesson: Arc<CourseLesson>, visit: &mut dyn FnMut(&Player, &[Player])) {
+    /// Calls `visit` with each beat, before and after each of its choices. Goes on from the right
+    /// one.
+    pub fn visit_all(lesson: Arc<Lesson>, visit: &mut dyn FnMut(&Player, &[Player])) {
         let mut player = Player::resume(lesson, LessonProgress::default());
         while !player.is_over {
             let mut outcomes = player.outcomes();

@@ -1,12 +1,12 @@
 //! Reads a lesson file.
 
-use super::CourseLesson;
+use super::Lesson;
 use crate::lab::parse::source_map::Step::Field;
 use crate::lab::{Problem, Report, read_ron};
 
 /// Parses and validates a lesson. `name` is the file name that error messages show.
-pub(crate) fn read(name: &str, text: &str) -> Result<CourseLesson, Report> {
-    let mut lesson: CourseLesson = read_ron(name, text)?;
+pub(crate) fn read(name: &str, text: &str) -> Result<Lesson, Report> {
+    let mut lesson: Lesson = read_ron(name, text)?;
     lesson.prepare().map_err(|problem| problem.report(name, text))?;
     if lesson.sources.is_empty() {
         let problem = Problem::at(&[Field("sources")], "the lesson has no sources", "at least one");

@@ -235,8 +235,8 @@ impl Recorder {
         self.shown.insert(id.to_owned(), line.clone())
     }
 
-    /// Lists the records at which a lifeline needs a state: both ends of each row, the record before
-    /// each of those, and the end of the run.
+    /// Lists the records at which a lifeline needs a state: both ends of each row, the record
+    /// before each of those, and the end of the run.
     fn lifeline_records(&self) -> BTreeSet<EventId> {
         let end_of_run = EventId(u32::MAX);
         let mut records = BTreeSet::from([end_of_run]);

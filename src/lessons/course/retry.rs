@@ -9,9 +9,9 @@ use std::sync::Arc;
 
 use super::format::{Beat, Choice, Step};
 use super::player::Player;
-use super::{CourseLesson, retry_links};
+use super::{Lesson, retry_links};
 use crate::lessons::builtin::course_lessons;
-use crate::lessons::format::{Choice as BankChoice, LessonStep};
+use crate::lessons::format::{Choice as BankChoice, ExerciseStep};
 use crate::lessons::tutor::shuffle_options;
 use crate::lessons::{LessonProgress, glossary, review_plan};
 use crate::sim::rng::mix;
@@ -37,7 +37,7 @@ fn untaught_terms(lesson: &str) -> BTreeSet<&'static str> {
 }
 
 /// Returns whether a question or one of its options uses any of these terms.
-fn uses_any_term(step: &LessonStep, terms: &BTreeSet<&str>) -> bool {
+fn uses_any_term(step: &ExerciseStep, terms: &BTreeSet<&str>) -> bool {
     let Some(asked) = step.question() else { return false };
     let texts = asked.options.iter().map(BankChoice::text).chain([asked.question]);
     texts.flat_map(glossary::terms_used_in).any(|term| terms.contains(&*term.name))
@@ -45,7 +45,7 @@ fn uses_any_term(step: &LessonStep, terms: &BTreeSet<&str>) -> bool {
 
 /// Lists the bank's questions on the points that were missed: first the closest match for each
 /// missed question, then the second closest for each, and so on.
-fn on_missed_points(lesson: &str, player: &Player) -> Vec<&'static LessonStep> {
+fn on_missed_points(lesson: &str, player: &Player) -> Vec<&'static ExerciseStep> {
     let mut ranked = Vec::new();
     for missed in player.missed() {
         ranked.extend(retry_links::same_point(lesson, missed.beat).iter().copied().enumerate());
@@ -56,12 +56,12 @@ fn on_missed_points(lesson: &str, player: &Player) -> Vec<&'static LessonStep> {
 }
 
 /// Lists the questions of a retry in order, except those that use a term of a later lesson.
-pub(super) fn questions(lesson: &str, player: &Player) -> Vec<&'static LessonStep> {
+pub(super) fn questions(lesson: &str, player: &Player) -> Vec<&'static ExerciseStep> {
     let untaught = untaught_terms(lesson);
     let mut candidates = on_missed_points(lesson, player);
     candidates.extend(review_plan::questions(lesson));
 
-    let mut questions: Vec<&LessonStep> = Vec::new();
+    let mut questions: Vec<&ExerciseStep> = Vec::new();
     for candidate in candidates {
         let is_listed = questions.iter().any(|listed| listed.name() == candidate.name());
         if !is_listed && !uses_any_term(candidate, &untaught) {
@@ -82,7 +82,7 @@ fn to_choice(option: &BankChoice) -> Choice {
 
 /// Turns a question of the bank into a `Beat`, which is one page of a lesson of the course. All but
 /// its last sentence become the introduction.
-fn to_beat(step: &LessonStep) -> Option<Beat> {
+fn to_beat(step: &ExerciseStep) -> Option<Beat> {
     let asked = step.question()?;
     let last_sentence_start = asked.question.rfind(". ").map_or(0, |stop| stop + ". ".len());
     let (intro, text) = asked.question.split_at(last_sentence_start);
@@ -113,7 +113,6 @@ pub(crate) fn next_question(name: &str, failed: &Player) -> Option<Player> {
     shuffle_options(&mut question, shuffle_seed(&failed.progress));
 
     let steps = vec![Step { beats: vec![to_beat(&question)?], ..Step::default() }];
-    let lesson =
-        CourseLesson { steps, puzzle: None, question: None, ..CourseLesson::clone(&failed.lesson) };
+    let lesson = Lesson { steps, puzzle: None, question: None, ..Lesson::clone(&failed.lesson) };
     Some(Player::resume(Arc::new(lesson), LessonProgress::default()))
 }

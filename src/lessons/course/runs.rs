@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use super::CourseLesson;
+use super::Lesson;
 use super::claim::Claim;
 use super::evidence::meaningless;
 use super::format::{Action, Beat, Member, Step, Variant};
@@ -128,7 +128,7 @@ struct Recording {
 
 /// Returns the scenario of one run, with the step's settings and then the variant's.
 pub(super) fn scenario(
-    lesson: &CourseLesson,
+    lesson: &Lesson,
     step: &Step,
     variant: &Variant,
 ) -> Result<Scenario, Problem> {
@@ -145,7 +145,7 @@ pub(super) fn scenario(
     Ok(scenario)
 }
 
-impl CourseLesson {
+impl Lesson {
     /// Returns the longest time for which these moves let the clock run.
     pub(super) fn length(&self, lines: &[String]) -> Span {
         let mut total = Span::ZERO;
@@ -194,7 +194,7 @@ impl CourseLesson {
 
 impl Run {
     /// Starts a run. Its clock is stopped, unless it is a service graph.
-    fn new(lesson: &CourseLesson, step: &Step, variant: &Variant, meter: &Meter) -> Run {
+    fn new(lesson: &Lesson, step: &Step, variant: &Variant, meter: &Meter) -> Run {
         let scenario = scenario(lesson, step, variant).expect("reading the lesson has tried this");
         let seed = step.seed.unwrap_or(lesson.seed);
         let stored = StoredRun::find(&scenario, seed);
@@ -264,7 +264,7 @@ impl Run {
     }
 
     /// Starts a move. `finish` then lets its effects play out.
-    fn begin(&mut self, lesson: &CourseLesson, next_move: Move) -> Checked {
+    fn begin(&mut self, lesson: &Lesson, next_move: Move) -> Checked {
         // Only these two moves can do without the session.
         if !matches!(next_move, Move::Run(_) | Move::Show(_)) {
             self.leave_stored_run();
@@ -294,7 +294,7 @@ impl Run {
         Ok(())
     }
 
-    fn inject(&mut self, lesson: &CourseLesson, name: String, heal_after: Option<Span>) -> Checked {
+    fn inject(&mut self, lesson: &Lesson, name: String, heal_after: Option<Span>) -> Checked {
         let fault = resolve_targets(self.session.scenario(), &lesson.faults[&name]);
         let planned =
             PlannedFault { id: name.clone(), at: Span::ZERO, until: None, fault: fault.clone() };
@@ -363,7 +363,8 @@ impl Run {
         }
     }
 
-    /// Records the move that has begun, to its end or until the claims hold. Returns whether they do.
+    /// Records the move that has begun, to its end or until the claims hold. Returns whether they
+    /// do.
     fn finish(&mut self, step: &Step, until: &[Claim], scenes: &mut Vec<Scene>) -> bool {
         for _ in 0..EVENTS_MAX {
             let scene = self.capture(step);
@@ -412,7 +413,7 @@ impl Run {
     /// something in this run to `effective`.
     fn play(
         &mut self,
-        lesson: &CourseLesson,
+        lesson: &Lesson,
         step: &Step,
         lines: &[String],
         scenes: &mut Vec<Scene>,
@@ -470,12 +471,7 @@ impl Run {
 
 impl Runs {
     /// Starts a run for each variant, and plays the step's setup unseen.
-    pub fn start(
-        lesson: &CourseLesson,
-        step: &Step,
-        variants: &[Variant],
-        meter: &Meter,
-    ) -> Started {
+    pub fn start(lesson: &Lesson, step: &Step, variants: &[Variant], meter: &Meter) -> Started {
         let mut runs = Runs {
             runs: variants.iter().map(|variant| Run::new(lesson, step, variant, meter)).collect(),
         };
@@ -515,7 +511,7 @@ impl Runs {
     /// Plays the moves that are written at `path`.
     pub fn play(
         &mut self,
-        lesson: &CourseLesson,
+        lesson: &Lesson,
         step: &Step,
         lines: &[String],
         path: &[PathStep],
@@ -529,7 +525,7 @@ impl Runs {
     }
 
     /// Plays the moves in every run, even if they have failed in an earlier one.
-    fn record(&mut self, lesson: &CourseLesson, step: &Step, lines: &[String]) -> Recording {
+    fn record(&mut self, lesson: &Lesson, step: &Step, lines: &[String]) -> Recording {
         let mut scenes_by_run = Vec::new();
         let mut failed_move = None;
         let mut effective = BTreeSet::new();
@@ -550,7 +546,7 @@ impl Runs {
     }
 
     /// Explains why a move did nothing in any run.
-    fn explain_needless_move(&self, lesson: &CourseLesson, line: &str) -> Problem {
+    fn explain_needless_move(&self, lesson: &Lesson, line: &str) -> Problem {
         let titles = self.runs.iter().map(|run| run.recorder.title.as_str());
         let run_names: Vec<&str> = titles.filter(|title| !title.is_empty()).collect();
         if let Ok((Some(name), _)) = Move::read(line, lesson)

@@ -60,7 +60,7 @@ fn named_addresses(sentence: &Sentence) -> Vec<Address> {
 /// Makes a lesson step that draws the nodes and clients that the script names, and as many other
 /// nodes as fit.
 fn step_with_cast(scenario: &Scenario) -> Step {
-    let named = scenario.cues().flat_map(|line| named_addresses(&line.cue.sentence));
+    let named = scenario.scheduled_lines().flat_map(|line| named_addresses(&line.line.sentence));
     let all_nodes = (1..=scenario.nodes).map(Address::Node);
     let mut addresses = BTreeSet::new();
     for address in named.chain(all_nodes) {
@@ -157,8 +157,8 @@ pub(super) struct Cursor {
 impl Cursor {
     pub fn new(scenario: &Scenario, seed: u64) -> Cursor {
         let line_times: Vec<Instant> = scenario
-            .cues()
-            .filter(|line| line.at > Instant::ZERO && line.cue.sentence != Sentence::StartClock)
+            .scheduled_lines()
+            .filter(|line| line.at > Instant::ZERO && line.line.sentence != Sentence::StartClock)
             .map(|line| line.at)
             .collect();
         let mut cursor = Cursor {
@@ -274,7 +274,7 @@ impl Cursor {
         self.session
             .scenario()
             .script_lines()
-            .nth(cue.line)
+            .nth(cue.index)
             .map_or("", |line| line.caption)
             .to_owned()
     }

@@ -78,7 +78,7 @@ impl Series {
         let totals: Vec<u64> = (first_second..=end_second)
             .map(|second| self.total(session, start + Span::secs(second)))
             .collect();
-        totals.windows(2).map(|pair| pair[0] - pair[1]).collect()
+        totals.array_windows().map(|[first, second]| first - second).collect()
     }
 }
 

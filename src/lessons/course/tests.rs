@@ -7,10 +7,10 @@ use super::format::ChoiceTexts;
 use super::format::{Beat, Choice};
 use super::player::Player;
 use super::retry_links::{LINKS, same_point};
-use super::{CourseLesson, markup, read, retry, runs};
+use super::{Lesson, markup, read, retry, runs};
 use crate::lab::scenario::overrides;
 use crate::lab::{RunCommand, Session};
-use crate::lessons::format::LessonStep;
+use crate::lessons::format::ExerciseStep;
 use crate::lessons::progress::Answer;
 use crate::lessons::{
     COURSE, GUIDED_CASE, LESSONS, LessonProgress, Progress, START, TASKS, after_exercise, find,
@@ -18,16 +18,16 @@ use crate::lessons::{
 };
 use crate::sim::{Address, Instant, Span};
 
-fn course_lesson(name: &str, text: &str) -> Arc<CourseLesson> {
+fn built_lesson(name: &str, text: &str) -> Arc<Lesson> {
     Arc::new(read(name, text).unwrap_or_else(|report| panic!("{report}")))
 }
 
-fn course() -> Vec<Arc<CourseLesson>> {
-    LESSONS[..COURSE].iter().map(|(name, text)| course_lesson(name, text)).collect()
+fn course() -> Vec<Arc<Lesson>> {
+    LESSONS[..COURSE].iter().map(|(name, text)| built_lesson(name, text)).collect()
 }
 
 fn template(progress: LessonProgress) -> Player {
-    Player::resume(course_lesson("start.ron", START), progress)
+    Player::resume(built_lesson("start.ron", START), progress)
 }
 
 fn finish(player: &mut Player, knows: bool) {
@@ -124,7 +124,7 @@ fn ticks_and_review_dates_from_the_earlier_course_survive() {
         let due = review_plan::due(&saved, u32::MAX);
         for (name, text) in &LESSONS[..COURSE] {
             let Some(kept) = saved.get_mut(*name) else { continue };
-            let mut player = Player::resume(course_lesson(name, text), kept.clone());
+            let mut player = Player::resume(built_lesson(name, text), kept.clone());
             assert_eq!(player.progress, *kept, "{name}");
             finish(&mut player, false);
             let now = player.progress;
@@ -177,7 +177,7 @@ fn every_exercise_is_offered_once_its_terms_are_taught() {
                 .expect("it is valid")
                 .into_exercise()
                 .expect("it is an exercise");
-            let Some(LessonStep::End(end)) = lesson.steps.last() else { panic!("{exercise}") };
+            let Some(ExerciseStep::End(end)) = lesson.steps.last() else { panic!("{exercise}") };
             let early: Vec<_> =
                 end.terms.iter().filter_map(|it| name(it)).filter(is_early).collect();
             assert!(early.is_empty(), "{exercise} after {}: {early:?}", course_lesson.title);
@@ -236,7 +236,7 @@ fn a_retry_asks_only_the_missed_questions_and_counts_as_an_attempt() {
         }
         asked
     };
-    let mut player = Player::resume(course_lesson("quiz.ron", QUIZ), LessonProgress::default());
+    let mut player = Player::resume(built_lesson("quiz.ron", QUIZ), LessonProgress::default());
     answer(&mut player, &["Guess?", "B?", "C?"]);
     let missed: Vec<_> =
         player.missed().iter().map(|missed| (missed.beat.text(), missed.choice)).collect();
@@ -321,7 +321,7 @@ fn each_lesson_has_five_retry_questions_that_no_rule_predicts() {
 }
 
 /// Returns a player in whose attempt only these questions were missed.
-fn having_missed(course_lesson: &Arc<CourseLesson>, missed: &[&Beat]) -> Player {
+fn having_missed(course_lesson: &Arc<Lesson>, missed: &[&Beat]) -> Player {
     let mut progress = LessonProgress::default();
     for (_, beat) in course_lesson.beats().filter(|(_, beat)| beat.is_scored()) {
         let answer = Answer { right: !missed.contains(&beat), ..Answer::default() };
@@ -354,11 +354,11 @@ fn a_retry_starts_with_the_point_that_was_missed() {
 #[test]
 fn a_retry_asks_about_each_missed_point_before_it_returns_to_one() {
     let (name, text) = LESSONS[5];
-    let course_lesson = course_lesson(name, text);
+    let course_lesson = built_lesson(name, text);
     let scored = course_lesson.beats().map(|(_, beat)| beat).filter(|beat| beat.is_scored());
     let missed: Vec<&Beat> = scored.skip(1).collect();
     let questions = retry::questions(name, &having_missed(&course_lesson, &missed));
-    let names: Vec<&str> = questions.into_iter().map(LessonStep::name).collect();
+    let names: Vec<&str> = questions.into_iter().map(ExerciseStep::name).collect();
     assert_eq!(names[..4], ["06-tcp", "06-between", "06-count", "06-name-the-class"]);
     assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
 }
@@ -366,7 +366,7 @@ fn a_retry_asks_about_each_missed_point_before_it_returns_to_one() {
 #[test]
 fn every_reply_teaches_the_change_that_undoes_itself() {
     let (name, text) = LESSONS[COURSE - 1];
-    let course_lesson = course_lesson(name, text);
+    let course_lesson = built_lesson(name, text);
     let asks = |beat: &&Beat| beat.key().is_some_and(|key| key == "beat:prevent");
     let beat = course_lesson.beats().map(|(_, beat)| beat).find(asks).expect("the lesson asks it");
     for ChoiceTexts { label: choice, reply } in beat.choices() {
@@ -471,7 +471,7 @@ fn a_claim_with_a_tables_former_letter_passes_with_a_warning() {
         )
     };
     for (lock, is_true, warnings) in [("b1", true, 0), ("A", true, 1), ("B", false, 0)] {
-        let course_lesson = course_lesson("mine.ron", &lesson(lock));
+        let course_lesson = built_lesson("mine.ron", &lesson(lock));
         assert_eq!(course_lesson.lint().is_empty(), is_true, "{lock}: {:?}", course_lesson.lint());
         assert_eq!(super::usage::Usage::of(course_lesson).warnings().len(), warnings, "{lock}");
     }

@@ -5,7 +5,7 @@
 //! runs, so that each choice starts from the same state. The `Meter` reports the simulation's
 //! progress.
 
-use super::CourseLesson;
+use super::Lesson;
 use super::claim::Claim;
 use super::format::{Action, Beat, Place, Variant, path};
 use super::picture::Picture;
@@ -44,7 +44,7 @@ pub(crate) struct Chosen {
 
 /// Starts new runs and plays the step's setup. Tells the meter to expect the `next_moves` too.
 fn start_runs(
-    lesson: &CourseLesson,
+    lesson: &Lesson,
     step_index: usize,
     variants: &[Variant],
     next_moves: &[String],
@@ -61,7 +61,7 @@ fn start_runs(
 }
 
 /// Copies runs that are under way. Tells the meter to expect the `next_moves` in each.
-fn continue_runs(lesson: &CourseLesson, runs: &Runs, next_moves: &[String], meter: &Meter) -> Runs {
+fn continue_runs(lesson: &Lesson, runs: &Runs, next_moves: &[String], meter: &Meter) -> Runs {
     let time_per_run = lesson.length(next_moves).0;
     meter.expect_time(Span(time_per_run * runs.runs.len() as u64));
 
@@ -72,14 +72,14 @@ fn continue_runs(lesson: &CourseLesson, runs: &Runs, next_moves: &[String], mete
 
 impl Turn {
     /// Plays the beat with this index, which must start a run.
-    pub(super) fn start(lesson: &CourseLesson, index: usize, meter: &Meter) -> Turn {
+    pub(super) fn start(lesson: &Lesson, index: usize, meter: &Meter) -> Turn {
         let place = lesson.beats().nth(index).map_or(Place::FIRST, |(place, _)| place);
         Turn::new(lesson, place, None, meter)
     }
 
     /// Plays a beat's opening moves, on the runs of the `previous` turn unless it starts new ones.
     pub(super) fn new(
-        lesson: &CourseLesson,
+        lesson: &Lesson,
         place: Place,
         previous: Option<&Turn>,
         meter: &Meter,
@@ -113,7 +113,7 @@ impl Turn {
     }
 
     /// Plays one of the beat's choices, and records it. Returns whether it is right.
-    pub(super) fn play(&mut self, lesson: &CourseLesson, choice: usize, meter: &Meter) -> bool {
+    pub(super) fn play(&mut self, lesson: &Lesson, choice: usize, meter: &Meter) -> bool {
         let step = &lesson.steps[self.place.step];
         let beat = &step.beats[self.place.beat];
         let moves = beat.moves(choice);

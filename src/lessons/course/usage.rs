@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 use std::sync::Arc;
 
-use super::CourseLesson;
+use super::Lesson;
 use super::claim::Claim;
 use super::conditions::message_words;
 use super::evidence::{doubtful, is_target, meaningless};
@@ -81,7 +81,7 @@ impl StepGroup<'_> {
 /// What a lesson has shown so far.
 #[derive(Debug)]
 pub(crate) struct Usage {
-    lesson: Arc<CourseLesson>,
+    lesson: Arc<Lesson>,
     steps: Vec<Seen>,
     /// The label of every message and event in the runs.
     labels: BTreeSet<String>,
@@ -263,7 +263,8 @@ fn check_claims(mut claims: impl Iterator<Item = Claim>, picture: &Picture) -> C
     claims.find_map(|claim| meaningless(&claim, picture)).map_or(Ok(()), Err)
 }
 
-/// Passes if any check of the subject passed, or if there was none. Otherwise it fails as the last did.
+/// Passes if any check of the subject passed, or if there was none. Otherwise it fails as the last
+/// did.
 fn require_any_pass<T: PartialEq<S>, S: ?Sized>(checks: &[Check<T>], subject: &S) -> Checked {
     let of_subject = checks.iter().filter(|check| check.subject == *subject);
     of_subject.map(|check| check.result.clone()).reduce(Result::or).unwrap_or(Ok(()))
@@ -336,8 +337,9 @@ impl Seen {
         Err(unknown_name_error(&[], name, "a property that this run checks", known))
     }
 
-    /// Checks the conditions of one link of a chain. One without a test names a fault or a property.
-    fn check_link(&self, conditions: &str, lesson: &CourseLesson) -> Checked {
+    /// Checks the conditions of one link of a chain. One without a test names a fault or a
+    /// property.
+    fn check_link(&self, conditions: &str, lesson: &Lesson) -> Checked {
         for claim in Claim::all(conditions) {
             if !claim.has_test() && !lesson.faults.contains_key(&claim.target) {
                 self.check_property(&claim.target)?;
@@ -401,7 +403,7 @@ impl Seen {
 }
 
 impl Usage {
-    pub fn new(lesson: Arc<CourseLesson>) -> Usage {
+    pub fn new(lesson: Arc<Lesson>) -> Usage {
         Usage {
             steps: vec![Seen::default(); lesson.steps.len()],
             lesson,
@@ -412,7 +414,7 @@ impl Usage {
     }
 
     /// Plays a whole lesson.
-    pub fn of(lesson: Arc<CourseLesson>) -> Usage {
+    pub fn of(lesson: Arc<Lesson>) -> Usage {
         let mut usage = Usage::new(lesson.clone());
         Player::visit_all(lesson, &mut |player, outcomes| usage.observe(player, outcomes));
         usage

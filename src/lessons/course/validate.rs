@@ -1,7 +1,7 @@
 //! Finds the mistakes in a lesson that reading it shows. `lint` finds those that only playing it
 //! does.
 //!
-//! `CourseLesson::prepare`, at the end of the file, is the entry point, and stops at the first
+//! `Lesson::prepare`, at the end of the file, is the entry point, and stops at the first
 //! mistake. A lesson has *steps*. Each has a *cast* of *members* to draw, and *beats* (pages) that
 //! play *moves* such as `crash n1`. An error carries the path of its field in the file: a check
 //! gives the path within its own argument, and each caller puts its own part in front with `under`.
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use super::format::{Beat, Member, Part, Place, Step, path};
 use super::moves::Move;
 use super::picture::STAGES;
-use super::{CourseLesson, runs, services};
+use super::{Lesson, runs, services};
 use crate::english;
 use crate::experiments::tolerance::{classes, protocols};
 use crate::incidents;
@@ -43,7 +43,7 @@ const NODES_MAX: u16 = 16;
 fn resolve(scenario: Option<&mut ScenarioRef>, outer: &[PathStep]) -> Checked {
     let Some(scenario) = scenario else { return Ok(()) };
     let path = [outer, &[Field("scenario"), Item(0)]].concat();
-    scenario.put_in_place(&path)?;
+    scenario.resolve(&path)?;
     scenario.scenario().check().map_err(|problem| problem.under(&path))
 }
 
@@ -97,7 +97,8 @@ fn check_services(names: &[String], scenario: &Scenario) -> Checked {
 fn check_clients(name: &String, scenario: &Scenario) -> Checked {
     check_services(std::slice::from_ref(name), scenario)?;
     let graph = scenario.service_graph();
-    let groups = graph.iter().flat_map(|graph| &graph.services).filter(|part| part.is_outside());
+    let groups =
+        graph.iter().flat_map(|graph| &graph.services).filter(|part| part.is_traffic_source());
     check_names([name], "a group of clients", groups.map(|group| group.name.as_str()).collect())
 }
 
@@ -183,7 +184,7 @@ fn check_built_in(
 }
 
 /// Checks what the last page offers.
-fn check_offers(lesson: &CourseLesson) -> Checked {
+fn check_offers(lesson: &Lesson) -> Checked {
     check_built_in("exercises", &lesson.exercises, "a built-in exercise", &LESSONS[COURSE..])?;
     check_built_in("moments", &lesson.moments, "a textbook moment", MOMENTS)?;
 
@@ -222,7 +223,7 @@ fn check_counts(step: &Step) -> Checked {
 }
 
 /// Checks the moves that are written at `path`.
-fn check_moves(lesson: &CourseLesson, lines: &[String], path: &[PathStep]) -> Checked {
+fn check_moves(lesson: &Lesson, lines: &[String], path: &[PathStep]) -> Checked {
     for (index, line) in lines.iter().enumerate() {
         if let Err(problem) = Move::read(line, lesson) {
             return Err(problem.under(&[Item(index)]).under(path));
@@ -248,12 +249,7 @@ fn check_choices(beat: &Beat) -> Checked {
 }
 
 /// Checks a beat. Adds the scenario of each run that one of its actions starts to `scenarios`.
-fn check_beat(
-    lesson: &CourseLesson,
-    step: &Step,
-    beat: &Beat,
-    scenarios: &mut Vec<Scenario>,
-) -> Checked {
+fn check_beat(lesson: &Lesson, step: &Step, beat: &Beat, scenarios: &mut Vec<Scenario>) -> Checked {
     check_choices(beat)?;
     if let Beat::Say { play, .. } | Beat::Ask { play, .. } = beat {
         return check_moves(lesson, play, &[Field("play")]);
@@ -271,7 +267,7 @@ fn check_beat(
 }
 
 /// Checks a step. `scenarios` are those of the runs before it, and become those of its own.
-fn check_step(lesson: &CourseLesson, step: &Step, scenarios: &mut Vec<Scenario>) -> Checked {
+fn check_step(lesson: &Lesson, step: &Step, scenarios: &mut Vec<Scenario>) -> Checked {
     check_counts(step)?;
 
     // The first step, which has no scenarios before it, starts runs even without a `setup`.
@@ -305,7 +301,7 @@ fn check_step(lesson: &CourseLesson, step: &Step, scenarios: &mut Vec<Scenario>)
     Ok(())
 }
 
-fn check_unique_names(lesson: &CourseLesson) -> Checked {
+fn check_unique_names(lesson: &Lesson) -> Checked {
     let mut keys = BTreeSet::new();
     for (place, beat) in lesson.beats() {
         let Some(key) = beat.key() else { continue };
@@ -316,7 +312,7 @@ fn check_unique_names(lesson: &CourseLesson) -> Checked {
     Ok(())
 }
 
-impl CourseLesson {
+impl Lesson {
     /// Puts the named scenarios in place, and refuses a lesson that could not be played.
     pub(crate) fn prepare(&mut self) -> Checked {
         let beats = self.beats().count();

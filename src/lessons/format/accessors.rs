@@ -1,7 +1,7 @@
-//! Accessors for lessons and their steps, independent of the kind of step.
+//! Accessors for exercises and their steps, independent of the kind of step.
 
 use super::side_runs::{Compare, Scene};
-use super::{Choice, Key, Lesson, LessonStep, Question};
+use super::{Choice, Exercise, ExerciseStep, Key, Question};
 use crate::faults::Target;
 use crate::lab::{RunCommand, Scenario};
 use crate::lessons::conditions::predicate::Predicate;
@@ -9,7 +9,7 @@ use crate::lessons::conditions::predicate::Predicate;
 /// A borrowed view of a step's multiple-choice question.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QuestionRef<'a> {
-    /// Name of the lesson step that asks the question.
+    /// Name of the exercise step that asks the question.
     pub name: &'a str,
     /// Text of the question.
     pub question: &'a str,
@@ -17,18 +17,18 @@ pub struct QuestionRef<'a> {
     pub options: &'a [Choice],
     /// Whether the learner is asked for a one-line reason.
     pub reason: bool,
-    /// Label for the question in the lesson's summary.
+    /// Label for the question in the exercise's summary.
     pub short: Option<&'a str>,
 }
 
-impl Lesson {
-    /// Returns the lesson's scenario.
+impl Exercise {
+    /// Returns the exercise's scenario.
     pub fn scenario(&self) -> &Scenario {
         self.scenario.scenario()
     }
 
-    /// Returns the lesson's steps, in order.
-    pub(crate) fn steps(&self) -> &[LessonStep] {
+    /// Returns the exercise's steps, in order.
+    pub(crate) fn steps(&self) -> &[ExerciseStep] {
         &self.steps
     }
 
@@ -36,8 +36,8 @@ impl Lesson {
     /// that compares the prediction with the outcome.
     pub(crate) fn explain_step_index(&self, at: usize) -> Option<usize> {
         let name = self.steps()[at].name();
-        let reveals_outcome = |step: &LessonStep| match step {
-            LessonStep::Explain(explain) => explain.compares.as_deref() == Some(name),
+        let reveals_outcome = |step: &ExerciseStep| match step {
+            ExerciseStep::Explain(explain) => explain.compares.as_deref() == Some(name),
             _ => false,
         };
         self.steps().iter().position(reveals_outcome)
@@ -52,7 +52,9 @@ impl Lesson {
     /// Finds a question by its name.
     pub fn question(&self, name: &str) -> Option<&Question> {
         self.steps().iter().find_map(|step| match step {
-            LessonStep::Predict(question) | LessonStep::Quiz(question) if question.name == name => {
+            ExerciseStep::Predict(question) | ExerciseStep::Quiz(question)
+                if question.name == name =>
+            {
                 Some(question)
             }
             _ => None,
@@ -60,104 +62,111 @@ impl Lesson {
     }
 }
 
-impl LessonStep {
+impl ExerciseStep {
     pub fn name(&self) -> &str {
         match self {
-            LessonStep::Say(say) => &say.name,
-            LessonStep::Predict(question) | LessonStep::Quiz(question) => &question.name,
-            LessonStep::Do(task) => &task.name,
-            LessonStep::Watch(watch) => &watch.name,
-            LessonStep::Label(label) => &label.name,
-            LessonStep::Explain(explain) => &explain.name,
-            LessonStep::Compare(compare) => &compare.name,
-            LessonStep::End(end) => &end.name,
-            LessonStep::Classify(classify) => &classify.name,
-            LessonStep::Choose(task) => &task.name,
+            ExerciseStep::Say(say) => &say.name,
+            ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => &question.name,
+            ExerciseStep::Do(task) => &task.name,
+            ExerciseStep::Watch(watch) => &watch.name,
+            ExerciseStep::Label(label) => &label.name,
+            ExerciseStep::Explain(explain) => &explain.name,
+            ExerciseStep::Compare(compare) => &compare.name,
+            ExerciseStep::End(end) => &end.name,
+            ExerciseStep::Classify(classify) => &classify.name,
+            ExerciseStep::Choose(task) => &task.name,
         }
     }
 
-    /// Returns the on-screen label for this kind of lesson step, such as `predict`.
+    /// Returns the on-screen label for this kind of exercise step, such as `predict`.
     pub const fn label(&self) -> &'static str {
         match self {
-            LessonStep::Say(_) => "read",
-            LessonStep::Predict(_) => "predict",
-            LessonStep::Do(_) | LessonStep::Choose(_) => "do",
-            LessonStep::Watch(_) => "watch",
-            LessonStep::Label(_) | LessonStep::Classify(_) => "name it",
-            LessonStep::Explain(_) => "explain",
-            LessonStep::Quiz(_) => "check",
-            LessonStep::Compare(_) => "compare",
-            LessonStep::End(_) => "the end",
+            ExerciseStep::Say(_) => "read",
+            ExerciseStep::Predict(_) => "predict",
+            ExerciseStep::Do(_) | ExerciseStep::Choose(_) => "do",
+            ExerciseStep::Watch(_) => "watch",
+            ExerciseStep::Label(_) | ExerciseStep::Classify(_) => "name it",
+            ExerciseStep::Explain(_) => "explain",
+            ExerciseStep::Quiz(_) => "check",
+            ExerciseStep::Compare(_) => "compare",
+            ExerciseStep::End(_) => "the end",
         }
     }
 
-    /// Returns the name of the earlier lesson step or comparison run whose simulation this step
+    /// Returns the name of the earlier exercise step or comparison run whose simulation this step
     /// continues, if it specifies one.
     pub fn from(&self) -> Option<&str> {
         let from = match self {
-            LessonStep::Say(say) => &say.from,
-            LessonStep::Predict(question) | LessonStep::Quiz(question) => &question.from,
-            LessonStep::Do(task) => &task.from,
-            LessonStep::Watch(watch) => &watch.from,
-            LessonStep::Label(label) => &label.from,
-            LessonStep::Explain(explain) => &explain.from,
-            LessonStep::Compare(compare) => &compare.from,
-            LessonStep::End(_) | LessonStep::Classify(_) | LessonStep::Choose(_) => &None,
+            ExerciseStep::Say(say) => &say.from,
+            ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => &question.from,
+            ExerciseStep::Do(task) => &task.from,
+            ExerciseStep::Watch(watch) => &watch.from,
+            ExerciseStep::Label(label) => &label.from,
+            ExerciseStep::Explain(explain) => &explain.from,
+            ExerciseStep::Compare(compare) => &compare.from,
+            ExerciseStep::End(_) | ExerciseStep::Classify(_) | ExerciseStep::Choose(_) => &None,
         };
         from.as_deref()
     }
 
     /// Returns the separate run that this step's question is about, or `None` if the step uses the
-    /// lesson's run.
+    /// exercise's run.
     pub const fn scene(&self) -> Option<&Scene> {
         match self {
-            LessonStep::Predict(question) | LessonStep::Quiz(question) => question.scene.as_ref(),
+            ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
+                question.scene.as_ref()
+            }
             _ => None,
         }
     }
 
     pub(crate) const fn scene_mut(&mut self) -> Option<&mut Scene> {
         match self {
-            LessonStep::Predict(question) | LessonStep::Quiz(question) => question.scene.as_mut(),
+            ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
+                question.scene.as_mut()
+            }
             _ => None,
         }
     }
 
     /// Returns whether the step has a right answer that counts towards the score.
     pub(crate) fn is_question(&self) -> bool {
-        self.question().is_some() || matches!(self, LessonStep::Label(_) | LessonStep::Classify(_))
+        self.question().is_some()
+            || matches!(self, ExerciseStep::Label(_) | ExerciseStep::Classify(_))
     }
 
     /// Returns the question's introductory text for spaced review, where it is asked without the
-    /// lesson steps that lead up to it.
+    /// exercise steps that lead up to it.
     pub(crate) fn review_intro(&self) -> Option<&str> {
         match self {
-            LessonStep::Predict(question) | LessonStep::Quiz(question) => {
+            ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
                 question.context.as_deref()
             }
-            LessonStep::Compare(compare) => compare.context.as_deref(),
-            LessonStep::Label(label) => label.context.as_deref(),
+            ExerciseStep::Compare(compare) => compare.context.as_deref(),
+            ExerciseStep::Label(label) => label.context.as_deref(),
             _ => None,
         }
     }
 
     /// Returns the lesson that an exam recommends if this question is missed.
     pub(crate) fn recommended_lesson(&self) -> Option<&str> {
-        if let LessonStep::Quiz(question) = self { question.revisit.as_deref() } else { None }
+        if let ExerciseStep::Quiz(question) = self { question.revisit.as_deref() } else { None }
     }
 
     /// Returns the step's multiple-choice question, if it has one.
     pub fn question(&self) -> Option<QuestionRef<'_>> {
         match self {
-            LessonStep::Predict(question) | LessonStep::Quiz(question) => Some(question.asked()),
-            LessonStep::Compare(compare) => compare.asked(),
+            ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
+                Some(question.asked())
+            }
+            ExerciseStep::Compare(compare) => compare.asked(),
             _ => None,
         }
     }
 }
 
 impl Question {
-    /// Returns this question as a `QuestionRef`, the view shared by all kinds of lesson step that
+    /// Returns this question as a `QuestionRef`, the view shared by all kinds of exercise step that
     /// ask a question.
     pub fn asked(&self) -> QuestionRef<'_> {
         QuestionRef {
@@ -231,7 +240,7 @@ impl Choice {
 impl Key {
     /// Returns the command that injects this key binding's fault into the selected target.
     pub(crate) fn command(&self, selected: Option<&Target>) -> RunCommand {
-        // The selected node replaces the fault's target, unless the lesson aimed the fault at a
+        // The selected node replaces the fault's target, unless the exercise aimed the fault at a
         // group of nodes.
         let default_target =
             self.fault.target().filter(|target| !matches!(target, Target::Nodes(_)));

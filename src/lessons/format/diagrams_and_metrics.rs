@@ -1,11 +1,11 @@
-//! The diagrams, metrics and live data that a lesson step can show.
+//! The diagrams, metrics and live data that an exercise step can show.
 
 use serde::{Deserialize, Serialize};
 
-use super::LessonStep;
+use super::ExerciseStep;
 use crate::lessons::conditions::predicate::{NodeRef, Predicate};
 
-/// The diagram that is shown during a lesson step.
+/// The diagram that is shown during an exercise step.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Picture {
@@ -29,7 +29,7 @@ pub enum Picture {
     Symptoms,
     /// An overview of the nine failure classes.
     Taxonomy,
-    /// No diagram, for lesson text that is not about a run.
+    /// No diagram, for exercise text that is not about a run.
     Off,
     /// New requests, retries and responses over time.
     Load,
@@ -48,7 +48,7 @@ impl Picture {
     }
 }
 
-/// A metric that is shown prominently for each run of a lesson step.
+/// A metric that is shown prominently for each run of an exercise step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Measure {
@@ -77,45 +77,45 @@ pub enum Measure {
     Ongoing(String, String),
     /// A custom metric: the time until the predicate first held. The string is the metric's label.
     Time(String, Predicate),
-    /// `After("crash", m)` measures the metric `m` only from the event that a lesson step recorded
-    /// under the name `crash`.
+    /// `After("crash", m)` measures the metric `m` only from the event that an exercise step
+    /// recorded under the name `crash`.
     After(String, Box<Measure>),
 }
 
-impl LessonStep {
-    /// Returns the diagram that this step specifies, without applying the lesson's default.
+impl ExerciseStep {
+    /// Returns the diagram that this step specifies, without applying the exercise's default.
     pub(crate) fn picture(&self) -> Option<Picture> {
         match self {
-            LessonStep::Say(step) => step.picture,
-            LessonStep::Predict(step) | LessonStep::Quiz(step) => step.picture,
-            LessonStep::Do(step) => step.picture,
-            LessonStep::Watch(step) => step.picture,
-            LessonStep::Explain(step) => step.picture,
-            LessonStep::Compare(step) => step.picture,
-            LessonStep::Label(step) => step.picture,
-            LessonStep::End(step) => step.picture.or(Some(Picture::Off)),
-            LessonStep::Classify(_) | LessonStep::Choose(_) => None,
+            ExerciseStep::Say(step) => step.picture,
+            ExerciseStep::Predict(step) | ExerciseStep::Quiz(step) => step.picture,
+            ExerciseStep::Do(step) => step.picture,
+            ExerciseStep::Watch(step) => step.picture,
+            ExerciseStep::Explain(step) => step.picture,
+            ExerciseStep::Compare(step) => step.picture,
+            ExerciseStep::Label(step) => step.picture,
+            ExerciseStep::End(step) => step.picture.or(Some(Picture::Off)),
+            ExerciseStep::Classify(_) | ExerciseStep::Choose(_) => None,
         }
     }
 
     /// Returns the metrics that this step specifies.
     pub(crate) fn measures(&self) -> &[Measure] {
         match self {
-            LessonStep::Say(step) => &step.measures,
-            LessonStep::Predict(step) | LessonStep::Quiz(step) => &step.measures,
-            LessonStep::Do(step) => &step.measures,
-            LessonStep::Watch(step) => &step.measures,
-            LessonStep::Explain(step) => &step.measures,
-            LessonStep::Compare(step) => &step.measures,
-            LessonStep::Label(_)
-            | LessonStep::End(_)
-            | LessonStep::Classify(_)
-            | LessonStep::Choose(_) => &[],
+            ExerciseStep::Say(step) => &step.measures,
+            ExerciseStep::Predict(step) | ExerciseStep::Quiz(step) => &step.measures,
+            ExerciseStep::Do(step) => &step.measures,
+            ExerciseStep::Watch(step) => &step.measures,
+            ExerciseStep::Explain(step) => &step.measures,
+            ExerciseStep::Compare(step) => &step.measures,
+            ExerciseStep::Label(_)
+            | ExerciseStep::End(_)
+            | ExerciseStep::Classify(_)
+            | ExerciseStep::Choose(_) => &[],
         }
     }
 }
 
-/// Live data from the run to show on a lesson page.
+/// Live data from the run to show on an exercise page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "Shown")]
@@ -125,7 +125,7 @@ pub enum LiveData {
     Values {
         /// Number of the store key whose values are shown, such as 1 for `k1`.
         key: u64,
-        /// Name of an event recorded by an earlier lesson step. Only writes since that event are
+        /// Name of an event recorded by an earlier exercise step. Only writes since that event are
         /// shown.
         since: String,
     },

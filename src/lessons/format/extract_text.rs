@@ -1,19 +1,19 @@
-//! Lists the texts of a lesson and splits them into words.
+//! Lists the texts of an exercise and splits them into words.
 //!
-//! A *path* locates a text in the lesson file, for error messages. Each `Step` of a path is a field
-//! name or a list index: `[Field("steps"), Item(2), Field("text")]` is the text of the third lesson
-//! step.
+//! A *path* locates a text in the exercise file, for error messages. Each `Step` of a path is a
+//! field name or a list index: `[Field("steps"), Item(2), Field("text")]` is the text of the third
+//! exercise step.
 
 use super::text_placeholders::{Piece, pieces};
-use super::{Lesson, LessonStep};
+use super::{Exercise, ExerciseStep};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::sim::Address;
 
-/// Lists the texts that a learner reads, each with its path in the lesson file.
-pub(crate) fn texts(lesson: &Lesson) -> Vec<(Vec<Step>, &str)> {
-    let mut texts = vec![(vec![Field("goal")], lesson.goal.as_str())];
-    for (index, step) in lesson.steps().iter().enumerate() {
+/// Lists the texts that a learner reads, each with its path in the exercise file.
+pub(crate) fn texts(exercise: &Exercise) -> Vec<(Vec<Step>, &str)> {
+    let mut texts = vec![(vec![Field("goal")], exercise.goal.as_str())];
+    for (index, step) in exercise.steps().iter().enumerate() {
         for (mut path, text) in step_texts(step) {
             path.splice(0..0, [Field("steps"), Item(index)]);
             texts.push((path, text));
@@ -23,14 +23,14 @@ pub(crate) fn texts(lesson: &Lesson) -> Vec<(Vec<Step>, &str)> {
 }
 
 /// Lists the texts of one step, each with its path inside that step.
-fn step_texts(step: &LessonStep) -> Vec<(Vec<Step>, &str)> {
+fn step_texts(step: &ExerciseStep) -> Vec<(Vec<Step>, &str)> {
     let mut texts = Vec::new();
     // The main text of these steps is the question, which is listed with its options below.
-    if !matches!(step, LessonStep::Predict(_) | LessonStep::Quiz(_)) {
+    if !matches!(step, ExerciseStep::Predict(_) | ExerciseStep::Quiz(_)) {
         let MainText { field, text } = main_text(step);
         texts.push((vec![Field(field)], text));
     }
-    if let LessonStep::Do(task) = step {
+    if let ExerciseStep::Do(task) = step {
         for (index, hint) in task.hints.iter().enumerate() {
             texts.push((vec![Field("hints"), Item(index)], hint.as_str()));
         }
@@ -58,25 +58,25 @@ fn step_texts(step: &LessonStep) -> Vec<(Vec<Step>, &str)> {
 
 /// The text that a step is mostly made of.
 pub(crate) struct MainText<'a> {
-    /// Name of the field that holds the text in the lesson file.
+    /// Name of the field that holds the text in the exercise file.
     pub field: &'static str,
     pub text: &'a str,
 }
 
-pub(crate) fn main_text(step: &LessonStep) -> MainText<'_> {
+pub(crate) fn main_text(step: &ExerciseStep) -> MainText<'_> {
     let (field, text) = match step {
-        LessonStep::Say(say) => ("text", &say.text),
-        LessonStep::Predict(question) | LessonStep::Quiz(question) => {
+        ExerciseStep::Say(say) => ("text", &say.text),
+        ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
             ("question", &question.question)
         }
-        LessonStep::Do(task) => ("task", &task.task),
-        LessonStep::Watch(watch) => ("text", &watch.text),
-        LessonStep::Label(label) => ("reason", &label.reason),
-        LessonStep::Explain(explain) => ("text", &explain.text),
-        LessonStep::Compare(compare) => ("text", &compare.text),
-        LessonStep::End(end) => ("can", &end.can),
-        LessonStep::Classify(classify) => ("text", &classify.text),
-        LessonStep::Choose(task) => ("task", &task.task),
+        ExerciseStep::Do(task) => ("task", &task.task),
+        ExerciseStep::Watch(watch) => ("text", &watch.text),
+        ExerciseStep::Label(label) => ("reason", &label.reason),
+        ExerciseStep::Explain(explain) => ("text", &explain.text),
+        ExerciseStep::Compare(compare) => ("text", &compare.text),
+        ExerciseStep::End(end) => ("can", &end.can),
+        ExerciseStep::Classify(classify) => ("text", &classify.text),
+        ExerciseStep::Choose(task) => ("task", &task.task),
     };
     MainText { field, text }
 }

@@ -1,11 +1,11 @@
-//! The kinds of lesson step that are specific to lessons about a real-world incident, and their
+//! The kinds of exercise step that are specific to exercises about a real-world incident, and their
 //! answer options.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Lesson, LessonStep, Tag};
+use super::{Exercise, ExerciseStep, Tag};
 use crate::incidents::{Class, Role};
 
 /// Number of failure classes that the learner can choose from, one per digit key.
@@ -24,13 +24,13 @@ const CLASSES_BY_KEY: [Class; CLASS_COUNT] = [
     Class::Overload,
 ];
 
-/// A lesson step that replays an incident up to one event in its failure cascade. The learner names
-/// that event's failure class (such as omission) and its role (fault, error or failure).
+/// An exercise step that replays an incident up to one event in its failure cascade. The learner
+/// names that event's failure class (such as omission) and its role (fault, error or failure).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Classify {
-    /// The name of this lesson step.
+    /// The name of this exercise step.
     pub name: String,
     /// ID of the event in the incident's failure cascade that the learner must classify.
     pub step: String,
@@ -38,13 +38,13 @@ pub struct Classify {
     pub text: String,
 }
 
-/// A lesson step in which the learner picks changes that might have mitigated an incident
+/// An exercise step in which the learner picks changes that might have mitigated an incident
 /// (what-ifs). The incident is then rerun with those changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Choose {
-    /// The name of this lesson step.
+    /// The name of this exercise step.
     pub name: String,
     /// The task, in Markdown.
     pub task: String,
@@ -62,13 +62,13 @@ pub struct Choose {
 }
 
 /// Lists the failure classes that the learner can choose from, in the order of their digit keys.
-/// The list is the same for every question of the lesson.
+/// The list is the same for every question of the exercise.
 ///
-/// Each class is selected by the digit key that normally injects it. If the lesson asks for a class
-/// with no digit key, that class takes the key of a class that it does not ask for.
-pub(crate) fn classes(lesson: &Lesson) -> [Class; CLASS_COUNT] {
+/// Each class is selected by the digit key that normally injects it. If the exercise asks for a
+/// class with no digit key, that class takes the key of a class that it does not ask for.
+pub(crate) fn classes(exercise: &Exercise) -> [Class; CLASS_COUNT] {
     let needed: Vec<Class> =
-        lesson.steps().iter().filter_map(|step| right_class(lesson, step)).collect();
+        exercise.steps().iter().filter_map(|step| right_class(exercise, step)).collect();
     let mut offered = CLASSES_BY_KEY;
     for class in &needed {
         if !offered.contains(class)
@@ -81,9 +81,9 @@ pub(crate) fn classes(lesson: &Lesson) -> [Class; CLASS_COUNT] {
 }
 
 /// Returns the failure class that a step asks for, if it is a `Classify` step.
-fn right_class(lesson: &Lesson, step: &LessonStep) -> Option<Class> {
-    let LessonStep::Classify(classify) = step else { return None };
-    let incident = lesson.scenario.incident()?;
+fn right_class(exercise: &Exercise, step: &ExerciseStep) -> Option<Class> {
+    let ExerciseStep::Classify(classify) = step else { return None };
+    let incident = exercise.scenario.incident()?;
     incident.step(incident.step_index(&classify.step)?).class
 }
 
@@ -108,8 +108,8 @@ impl Classification {
 }
 
 /// Returns the correct classification of the event `id` in the incident's failure cascade.
-pub(crate) fn right_answer(lesson: &Lesson, id: &str) -> Option<Classification> {
-    let incident = lesson.scenario.incident()?;
+pub(crate) fn right_answer(exercise: &Exercise, id: &str) -> Option<Classification> {
+    let incident = exercise.scenario.incident()?;
     let event = incident.step(incident.step_index(id)?);
     // These are indices into `Tag::ALL`.
     let role = match event.role? {
@@ -117,6 +117,6 @@ pub(crate) fn right_answer(lesson: &Lesson, id: &str) -> Option<Classification> 
         Role::Error => 1,
         Role::Failure => 2,
     };
-    let class = classes(lesson).iter().position(|class| Some(*class) == event.class)?;
+    let class = classes(exercise).iter().position(|class| Some(*class) == event.class)?;
     Some(Classification { class, role })
 }

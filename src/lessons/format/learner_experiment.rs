@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{LessonStep, Move};
+use super::{ExerciseStep, Move};
 use crate::lessons::conditions::predicate::Predicate;
 
 /// Maximum number of experiments that a question may offer. Each needs a letter key and a row on
@@ -31,7 +31,7 @@ pub struct Probe {
     pub text: String,
 }
 
-impl LessonStep {
+impl ExerciseStep {
     /// Returns whether the question has *open* probes: experiments whose outcome the screen may
     /// show. Probes are not open if the question has its own run (`scene`) that hides a node
     /// (`hide`), or that continues after the answer to reveal the outcome (`until`).
@@ -43,7 +43,7 @@ impl LessonStep {
     /// Returns the experiments that the learner may run before answering this step's question.
     pub const fn probes(&self) -> &[Probe] {
         match self {
-            LessonStep::Predict(question) | LessonStep::Quiz(question) => {
+            ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
                 question.probes.as_slice()
             }
             _ => &[],

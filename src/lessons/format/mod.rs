@@ -1,4 +1,4 @@
-//! The lesson file format: a scenario and a sequence of steps.
+//! The exercise file format: a scenario and a sequence of steps.
 
 pub mod accessors;
 pub mod diagrams_and_metrics;
@@ -20,52 +20,55 @@ use crate::faults::FaultSpec;
 pub use crate::incidents::scenario_reference::ScenarioRef;
 use crate::sim::{FaultId, Span};
 
-/// A lesson. Any text in it may contain placeholders that are filled from the run, such as
+/// An exercise. Any text in it may contain placeholders that are filled from the run, such as
 /// `{crash.time}` for the time of the event named `crash`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Lesson {
+#[serde(rename = "Lesson")]
+pub struct Exercise {
     /// One-line title.
     pub title: String,
     /// The learning objective, in one sentence.
     pub goal: String,
     /// Estimated duration in minutes.
     pub minutes: u32,
-    /// The question that the lesson answers, in the learner's words: `Is it dead, or just silent?`
+    /// The question that the exercise answers, in the learner's words: `Is it dead, or just
+    /// silent?`
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub question: Option<String>,
-    /// The sources that the lesson is based on. At least one is required.
+    /// The sources that the exercise is based on. At least one is required.
     pub sources: Vec<String>,
     /// The scenario to run.
     pub scenario: ScenarioRef,
     pub seed: u64,
-    /// Simulated time at which the lesson starts. Defaults to zero.
+    /// Simulated time at which the exercise starts. Defaults to zero.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub starts: Span,
-    /// The lesson's steps, in order.
+    /// The exercise's steps, in order.
     #[serde(alias = "beats")]
-    pub steps: Vec<LessonStep>,
+    pub steps: Vec<ExerciseStep>,
     /// The version of the file format: 1 if absent, or 2. In version 2, the linter reports
     /// unverified node names or numbers as errors instead of warnings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u32>,
-    /// The diagram shown during lesson steps that do not specify their own. Defaults to the cluster
-    /// diagram.
+    /// The diagram shown during exercise steps that do not specify their own. Defaults to the
+    /// cluster diagram.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
     /// Numbers in the text that come from a cited source or from arithmetic, such as `"90 ms"`. The
     /// linter accepts them without finding them in the run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub figures: Vec<String>,
-    /// Whether the lesson is an exam, in which each attempt uses new seeds and shuffles the
+    /// Whether the exercise is an exam, in which each attempt uses new seeds and shuffles the
     /// questions and their options.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exam: bool,
 }
 
-/// One step of a lesson. Later steps refer to it by its name.
+/// One step of an exercise. Later steps refer to it by its name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum LessonStep {
+#[serde(rename = "ExerciseStep")]
+pub enum ExerciseStep {
     /// Shows text for the learner to read.
     Say(Say),
     /// Asks the learner to predict an outcome. The simulation is locked until they give an answer
@@ -85,8 +88,8 @@ pub enum LessonStep {
     Quiz(Question),
     /// Plays two to five runs side by side, from the same instant.
     Compare(Compare),
-    /// Ends the lesson with a summary of the learner's answers, the skill learned and the next
-    /// lesson.
+    /// Ends the exercise with a summary of the learner's answers, the skill learned and the next
+    /// exercise.
     End(End),
     /// Shows one event in an incident's failure cascade, and asks for its failure class and whether
     /// it is a fault, an error or a failure.
@@ -95,22 +98,22 @@ pub enum LessonStep {
     Choose(Choose),
 }
 
-/// A lesson step that shows text.
+/// An exercise step that shows text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Say {
-    /// The name by which later lesson steps refer to this one.
+    /// The name by which later exercise steps refer to this one.
     pub name: String,
-    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
-    /// from where that one ended.
+    /// Name of an earlier exercise step or comparison run. If set, this step continues the
+    /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The text, in Markdown.
     pub text: String,
-    /// The diagram shown during this step. Defaults to the lesson's.
+    /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Metrics of the run to display prominently during this lesson step.
+    /// Metrics of the run to display prominently during this exercise step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
 }
@@ -119,17 +122,17 @@ pub struct Say {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Question {
-    /// The name by which later lesson steps refer to this one.
+    /// The name by which later exercise steps refer to this one.
     pub name: String,
-    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
-    /// from where that one ended.
+    /// Name of an earlier exercise step or comparison run. If set, this step continues the
+    /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
-    /// A separate simulation run that this question is about, used instead of the lesson's main
+    /// A separate simulation run that this question is about, used instead of the exercise's main
     /// run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scene: Option<Scene>,
-    /// Label of two or three words for the question in the lesson's summary.
+    /// Label of two or three words for the question in the exercise's summary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub short: Option<String>,
     /// Text of the question.
@@ -142,13 +145,13 @@ pub struct Question {
     /// Experiments that the learner may try on the run before answering.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub probes: Vec<Probe>,
-    /// The diagram shown during this step. Defaults to the lesson's.
+    /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Metrics of the run to display prominently during this lesson step.
+    /// Metrics of the run to display prominently during this exercise step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
-    /// Introductory text for spaced review, where the question is asked without the lesson steps
+    /// Introductory text for spaced review, where the question is asked without the exercise steps
     /// that lead up to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
@@ -195,10 +198,11 @@ pub enum Choice {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Task {
-    /// Name of this lesson step. Later steps use it to refer to the event that met the task's goal.
+    /// Name of this exercise step. Later steps use it to refer to the event that met the task's
+    /// goal.
     pub name: String,
-    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
-    /// from where that one ended.
+    /// Name of an earlier exercise step or comparison run. If set, this step continues the
+    /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The node that is selected when the task starts.
@@ -218,15 +222,15 @@ pub struct Task {
     pub hints: Vec<String>,
     /// Reference solutions, which the linter checks and the learner can ask to see.
     pub solutions: Vec<Vec<Move>>,
-    /// The diagram shown during this step. Defaults to the lesson's.
+    /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Metrics of the run to display prominently during this lesson step.
+    /// Metrics of the run to display prominently during this exercise step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
 }
 
-/// A custom key binding that injects a fault during a lesson task.
+/// A custom key binding that injects a fault during an exercise task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Key {
@@ -270,10 +274,11 @@ pub enum Move {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Watch {
-    /// Name of this lesson step. Later steps use it to refer to the event at which the run paused.
+    /// Name of this exercise step. Later steps use it to refer to the event at which the run
+    /// paused.
     pub name: String,
-    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
-    /// from where that one ended.
+    /// Name of an earlier exercise step or comparison run. If set, this step continues the
+    /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// Text that tells the learner what to look at.
@@ -285,10 +290,10 @@ pub struct Watch {
     /// Data from the run to show below the text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shows: Vec<LiveData>,
-    /// The diagram shown during this step. Defaults to the lesson's.
+    /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Metrics of the run to display prominently during this lesson step.
+    /// Metrics of the run to display prominently during this exercise step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
 }
@@ -323,11 +328,11 @@ impl Tag {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Label {
-    /// Name by which later lesson steps refer to the event that the learner labels in this step as
-    /// a fault, an error or a failure.
+    /// Name by which later exercise steps refer to the event that the learner labels in this step
+    /// as a fault, an error or a failure.
     pub name: String,
-    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
-    /// from where that one ended.
+    /// Name of an earlier exercise step or comparison run. If set, this step continues the
+    /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The predicate that finds the event that the learner must classify as a fault, an error or a
@@ -340,10 +345,10 @@ pub struct Label {
     pub answer: Tag,
     /// Explanation of why the event is a fault, an error or a failure.
     pub reason: String,
-    /// The diagram shown during this step. Defaults to the lesson's.
+    /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Introductory text for spaced review, where the question is asked without the lesson steps
+    /// Introductory text for spaced review, where the question is asked without the exercise steps
     /// that lead up to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
@@ -353,15 +358,15 @@ pub struct Label {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Explain {
-    /// The name by which later lesson steps refer to this one.
+    /// The name by which later exercise steps refer to this one.
     pub name: String,
-    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
-    /// from where that one ended.
+    /// Name of an earlier exercise step or comparison run. If set, this step continues the
+    /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The text, in Markdown.
     pub text: String,
-    /// Events of the run that this lesson step's text refers to. They are listed below the text.
+    /// Events of the run that this exercise step's text refers to. They are listed below the text.
     #[serde(default)]
     pub events: Vec<Named>,
     /// Data from the run to show below the text.
@@ -375,15 +380,15 @@ pub struct Explain {
     /// Name of an earlier `Predict` step whose answer is shown next to the actual outcome.
     #[serde(default)]
     pub compares: Option<String>,
-    /// The diagram shown during this step. Defaults to the lesson's.
+    /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Metrics of the run to display prominently during this lesson step.
+    /// Metrics of the run to display prominently during this exercise step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
 }
 
-/// An event of the run, identified by a predicate and given a name for use in lesson text.
+/// An event of the run, identified by a predicate and given a name for use in exercise text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Named {
@@ -393,30 +398,30 @@ pub struct Named {
     pub is: Predicate,
 }
 
-/// The final step of a lesson.
+/// The final step of an exercise.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct End {
-    /// Name of this lesson step. Defaults to `end`.
+    /// Name of this exercise step. Defaults to `end`.
     #[serde(default = "default_end_name")]
     pub name: String,
-    /// The skill that the lesson taught, as a phrase that completes "You can now …". For example:
+    /// The skill that the exercise taught, as a phrase that completes "You can now …". For example:
     /// `say what a silent server may be doing`.
     pub can: String,
     /// Name of the next lesson. Defaults to the next one in the course.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
-    /// The glossary terms that the lesson taught.
+    /// The glossary terms that the exercise taught.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub terms: Vec<String>,
-    /// The lesson's main point, as one sentence that the learner could say in a design review.
+    /// The exercise's main point, as one sentence that the learner could say in a design review.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub takeaway: Option<String>,
-    /// Name of a built-in real-world incident that illustrates the lesson. The last page offers to
-    /// replay it.
+    /// Name of a built-in real-world incident that illustrates the exercise. The last page offers
+    /// to replay it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incident: Option<String>,
-    /// The diagram shown on the lesson's last page. By default there is none.
+    /// The diagram shown on the exercise's last page. By default there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
 }

@@ -1,10 +1,10 @@
-//! The file format of runs other than a lesson's main run: runs that are compared side by side, and
-//! runs that belong to a single question.
+//! The file format of runs other than an exercise's main run: runs that are compared side by side,
+//! and runs that belong to a single question.
 
 use serde::{Deserialize, Serialize};
 
 use super::diagrams_and_metrics::{Measure, Picture};
-use super::{Choice, Lesson, Move, ScenarioRef};
+use super::{Choice, Exercise, Move, ScenarioRef};
 use crate::lab::scenario::PlannedFault;
 use crate::lab::{Scenario, Session};
 use crate::lessons::conditions::predicate::{NodeRef, Predicate};
@@ -15,12 +15,12 @@ use crate::sim::{Instant, Span};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Compare {
-    /// Name of this lesson step, for use in text placeholders. For a step named `twins`,
+    /// Name of this exercise step, for use in text placeholders. For a step named `twins`,
     /// `{twins.same}` is the number of events that the runs share, and `{twins.parts}` is the time
     /// at which they diverge.
     pub name: String,
-    /// Name of an earlier lesson step or comparison run. If set, the compared runs start from where
-    /// that one ended.
+    /// Name of an earlier exercise step or comparison run. If set, the compared runs start from
+    /// where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The runs to show side by side. Each is compared with the first.
@@ -33,8 +33,8 @@ pub struct Compare {
     /// special predicate `Parts` stops them at the last event before they diverge.
     pub until: Predicate,
     /// Maximum simulated duration of the compared runs. They are simulated this far even if
-    /// playback stops earlier, so later lesson steps can search them up to this limit with the `In`
-    /// predicate.
+    /// playback stops earlier, so later exercise steps can search them up to this limit with the
+    /// `In` predicate.
     #[serde(default = "default_time_limit")]
     pub limit: Span,
     /// Text that tells the learner what to look at.
@@ -45,16 +45,16 @@ pub struct Compare {
     /// Two to four answer options, of which exactly one is right.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub options: Vec<Choice>,
-    /// Label of two or three words for the question in the lesson's summary.
+    /// Label of two or three words for the question in the exercise's summary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub short: Option<String>,
-    /// The diagram shown during this step. Defaults to the lesson's.
+    /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
     /// Metrics to display prominently for each of the compared runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
-    /// Introductory text for spaced review, where the question is asked without the lesson steps
+    /// Introductory text for spaced review, where the question is asked without the exercise steps
     /// that lead up to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
@@ -76,11 +76,11 @@ pub struct Run {
     pub change: Vec<Move>,
 }
 
-/// A simulation run that belongs to a single question, separate from the lesson's main run.
+/// A simulation run that belongs to a single question, separate from the exercise's main run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scene {
-    /// The scenario that this question's run uses. Defaults to the lesson's scenario.
+    /// The scenario that this question's run uses. Defaults to the exercise's scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<ScenarioRef>,
     pub seed: u64,
@@ -112,13 +112,13 @@ pub(crate) struct ToleranceCell {
 impl Scene {
     /// If the learner predicts this run's outcome, returns the cell of the tolerance table that
     /// would give it away: the one for the run's protocol and its last fault's class.
-    pub(crate) fn predicted_cell(&self, lesson: &Lesson) -> Option<ToleranceCell> {
+    pub(crate) fn predicted_cell(&self, exercise: &Exercise) -> Option<ToleranceCell> {
         // A run that continues after the answer does so to reveal the outcome.
         let is_prediction = self.until.is_some();
         if !is_prediction {
             return None;
         }
-        let scenario = self.base_scenario(lesson);
+        let scenario = self.base_scenario(exercise);
         let last = self.faults.last().or(scenario.faults.last())?;
         Some(ToleranceCell {
             protocol: scenario.protocol.entry().name,
@@ -127,13 +127,13 @@ impl Scene {
     }
 
     /// Returns the scenario of this run, without the additional faults.
-    pub(crate) fn base_scenario<'a>(&'a self, lesson: &'a Lesson) -> &'a Scenario {
-        self.scenario.as_ref().unwrap_or(&lesson.scenario).scenario()
+    pub(crate) fn base_scenario<'a>(&'a self, exercise: &'a Exercise) -> &'a Scenario {
+        self.scenario.as_ref().unwrap_or(&exercise.scenario).scenario()
     }
 
     /// Creates the run and advances it to the time at which the question is asked.
-    pub fn begin(&self, lesson: &Lesson) -> Session {
-        let mut scenario = self.base_scenario(lesson).clone();
+    pub fn begin(&self, exercise: &Exercise) -> Session {
+        let mut scenario = self.base_scenario(exercise).clone();
         scenario.faults.extend(self.faults.iter().cloned());
         let mut session = Session::new(scenario, self.seed).in_lesson();
         session.advance_to(Instant(self.at.0), u64::MAX);

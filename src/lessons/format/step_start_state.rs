@@ -1,24 +1,24 @@
-//! Determines which simulation state each lesson step starts from. Most steps continue from the
+//! Determines which simulation state each exercise step starts from. Most steps continue from the
 //! previous step, some return to an earlier step's state, and a question may have its own run.
 
 use std::collections::BTreeSet;
 
-use super::{Lesson, LessonStep};
+use super::{Exercise, ExerciseStep};
 
-/// The simulation state from which a lesson step starts.
+/// The simulation state from which an exercise step starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum StartState {
-    /// The start of the lesson.
+    /// The start of the exercise.
     Beginning,
-    /// The state at the end of the lesson step with this index.
+    /// The state at the end of the exercise step with this index.
     End(usize),
     /// The final state of one run in a side-by-side comparison: the index of the `Compare` step,
     /// then the index of the run.
     Run(usize, usize),
 }
 
-impl Lesson {
-    /// Returns the simulation state from which the lesson step at index `at` starts.
+impl Exercise {
+    /// Returns the simulation state from which the exercise step at index `at` starts.
     pub(crate) fn start_state(&self, at: usize) -> StartState {
         // A step that explains a comparison starts from the end of its first run.
         if let Some(compared) = self.explained_comparison(at) {
@@ -29,17 +29,17 @@ impl Lesson {
         {
             return state;
         }
-        // By default, continue from the latest step that used the lesson's main run.
+        // By default, continue from the latest step that used the exercise's main run.
         let previous = (0..at).rfind(|earlier| !self.uses_side_runs(*earlier));
         previous.map_or(StartState::Beginning, StartState::End)
     }
 
-    /// Returns the simulation state that `name` refers to. The name may belong to a lesson step or
-    /// to one run of a `Compare` step. Only the steps before index `before` are searched.
+    /// Returns the simulation state that `name` refers to. The name may belong to an exercise step
+    /// or to one run of a `Compare` step. Only the steps before index `before` are searched.
     pub(crate) fn resolve_start_state(&self, name: &str, before: usize) -> Option<StartState> {
         for (index, step) in self.steps()[..before].iter().enumerate() {
             if step.name() == name {
-                // The name of a lesson step normally means the state in which that step ended. A
+                // The name of an exercise step normally means the state in which that step ended. A
                 // step with its own runs, such as a comparison, does not advance the main run, so
                 // its name means the state in which it started.
                 if self.uses_side_runs(index) {
@@ -58,22 +58,22 @@ impl Lesson {
     /// set `from`, returns the index of that `Compare` step. Its runs stay on screen during the
     /// `Explain` step.
     pub(crate) fn explained_comparison(&self, at: usize) -> Option<usize> {
-        let LessonStep::Explain(explain) = &self.steps()[at] else { return None };
+        let ExerciseStep::Explain(explain) = &self.steps()[at] else { return None };
         let previous = at.checked_sub(1)?;
-        let follows_comparison = matches!(self.steps()[previous], LessonStep::Compare(_));
+        let follows_comparison = matches!(self.steps()[previous], ExerciseStep::Compare(_));
         (follows_comparison && explain.from.is_none()).then_some(previous)
     }
 
-    /// Returns whether the step at `at` works on separate runs, and so leaves the lesson's main run
-    /// unchanged.
+    /// Returns whether the step at `at` works on separate runs, and so leaves the exercise's main
+    /// run unchanged.
     pub(crate) fn uses_side_runs(&self, at: usize) -> bool {
         let step = &self.steps()[at];
-        matches!(step, LessonStep::Compare(_) | LessonStep::Choose(_))
+        matches!(step, ExerciseStep::Compare(_) | ExerciseStep::Choose(_))
             || step.scene().is_some()
             || self.explained_comparison(at).is_some()
     }
 
-    /// Lists the names of the events recorded by the lesson steps that lead up to the state
+    /// Lists the names of the events recorded by the exercise steps that lead up to the state
     /// `until`.
     pub(crate) fn event_names(&self, until: StartState) -> BTreeSet<&str> {
         let mut names = BTreeSet::new();
@@ -85,7 +85,8 @@ impl Lesson {
         names
     }
 
-    /// Iterates over `state` and the states that it continues from, back to the lesson's beginning.
+    /// Iterates over `state` and the states that it continues from, back to the exercise's
+    /// beginning.
     pub(crate) fn history(&self, state: StartState) -> impl Iterator<Item = StartState> {
         std::iter::successors(Some(state), |state| match *state {
             StartState::Beginning => None,
@@ -94,31 +95,31 @@ impl Lesson {
     }
 }
 
-impl LessonStep {
-    /// Lists the names under which this lesson step records events for later steps to refer to.
+impl ExerciseStep {
+    /// Lists the names under which this exercise step records events for later steps to refer to.
     pub(crate) fn event_names(&self) -> Vec<&str> {
         match self {
-            LessonStep::Do(_)
-            | LessonStep::Watch(_)
-            | LessonStep::Label(_)
-            | LessonStep::Compare(_) => vec![self.name()],
-            LessonStep::Explain(explain) => {
+            ExerciseStep::Do(_)
+            | ExerciseStep::Watch(_)
+            | ExerciseStep::Label(_)
+            | ExerciseStep::Compare(_) => vec![self.name()],
+            ExerciseStep::Explain(explain) => {
                 explain.events.iter().map(|event| event.name.as_str()).collect()
             }
-            LessonStep::Say(_)
-            | LessonStep::Predict(_)
-            | LessonStep::Quiz(_)
-            | LessonStep::End(_)
-            | LessonStep::Classify(_)
-            | LessonStep::Choose(_) => Vec::new(),
+            ExerciseStep::Say(_)
+            | ExerciseStep::Predict(_)
+            | ExerciseStep::Quiz(_)
+            | ExerciseStep::End(_)
+            | ExerciseStep::Classify(_)
+            | ExerciseStep::Choose(_) => Vec::new(),
         }
     }
 
-    /// Returns the names of the runs that this lesson step shows side by side, if it is a
+    /// Returns the names of the runs that this exercise step shows side by side, if it is a
     /// comparison.
     pub(crate) fn compared_runs(&self) -> impl Iterator<Item = &str> {
         let runs = match self {
-            LessonStep::Compare(compare) => &compare.runs[..],
+            ExerciseStep::Compare(compare) => &compare.runs[..],
             _ => &[],
         };
         runs.iter().map(|run| run.name.as_str())

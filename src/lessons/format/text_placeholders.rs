@@ -1,7 +1,7 @@
 //! Text templates with placeholders that are filled from the run. For example, `{crash.who} crashed
 //! at {crash.time}` uses the node and time of the event named `crash`.
 //!
-//! A lesson never hard-codes what a run did. It names the event, and the values come from the
+//! An exercise never hard-codes what a run did. It names the event, and the values come from the
 //! trace. A literal brace is written twice: `{{n1, n2}}`.
 
 use crate::english;
@@ -98,7 +98,7 @@ fn parse_braces(text: &str) -> Option<(Piece<'_>, &str)> {
     }
     let (placeholder, remainder) = text.strip_prefix('{')?.split_once('}')?;
     let (name, field) = placeholder.split_once('.')?;
-    let is_valid = is_valid_name(name) && is_valid_name(field.strip_prefix(SINCE).unwrap_or(field));
+    let is_valid = is_valid_name(name) && is_valid_name(field.trim_prefix(SINCE));
     is_valid.then_some((Piece::Slot(name, field), remainder))
 }
 
@@ -115,7 +115,7 @@ pub fn field(name: &str) -> Option<Field> {
 /// The values from which placeholders are filled.
 #[derive(Clone, Copy, Debug)]
 pub struct PlaceholderValues<'a> {
-    /// The events that lesson steps have recorded, keyed by the name that placeholders use.
+    /// The events that exercise steps have recorded, keyed by the name that placeholders use.
     pub named_events: &'a NamedEvents,
     /// The event that confirms or refutes the learner's answer. Placeholders such as `{seen.time}`
     /// refer to this event.
@@ -133,8 +133,8 @@ impl PlaceholderValues<'_> {
     pub fn fill(&self, text: &str) -> (String, Vec<String>) {
         let mut missing = Vec::new();
         let mut filled = String::with_capacity(text.len());
-        // Parsing a lesson rejects malformed templates, so the fallback to plain text should never
-        // be needed.
+        // Parsing an exercise rejects malformed templates, so the fallback to plain text should
+        // never be needed.
         for piece in pieces(text).unwrap_or_else(|_| vec![Piece::Words(text)]) {
             match piece {
                 Piece::Words(words) => filled.push_str(words),

@@ -1,8 +1,9 @@
-//! Plays a lesson automatically with predetermined choices, for the linter and for tests.
+//! Plays an exercise automatically with predetermined choices, for the linter and for tests.
 //!
-//! The autoplayer sends a `Tutor`, the state machine of a lesson, the inputs that a learner would.
-//! `Tutor::step` handles one input, and `Input::Skip` fast-forwards a run that is playing. The
-//! result is a [`Transcript`] of the pages, and of the places where the run did not fit the lesson.
+//! The autoplayer sends a `Tutor`, the state machine of an exercise, the inputs that a learner
+//! would. `Tutor::step` handles one input, and `Input::Skip` fast-forwards a run that is playing.
+//! The result is a [`Transcript`] of the pages, and of the places where the run did not fit the
+//! exercise.
 
 use std::ops::ControlFlow;
 
@@ -10,7 +11,7 @@ use itertools::Itertools;
 
 use crate::lab::Session;
 use crate::lessons::format::accessors::QuestionRef;
-use crate::lessons::format::{Choice, Lesson, LessonStep, Tag, Task};
+use crate::lessons::format::{Choice, Exercise, ExerciseStep, Tag, Task};
 use crate::lessons::page_content::{Input, Page};
 use crate::lessons::progress::LessonProgress;
 use crate::lessons::progress::checkpoint::Start;
@@ -28,7 +29,7 @@ pub enum Answers {
     Skipped,
 }
 
-/// The choices to make while playing a lesson.
+/// The choices to make while playing an exercise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Choices {
     /// How to answer multiple-choice questions, including those that ask whether an event is a
@@ -39,39 +40,39 @@ pub struct Choices {
     pub solution: usize,
 }
 
-/// A problem found while playing a lesson.
+/// A problem found while playing an exercise.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlaybackProblem {
-    /// Index of the lesson step at which the problem occurred.
+    /// Index of the exercise step at which the problem occurred.
     pub step: usize,
     pub message: TroubleKind,
 }
 
-/// A way in which a run can fail to match its lesson.
+/// A way in which a run can fail to match its exercise.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TroubleKind {
     /// A task's goal already holds before any action.
     DoneBefore,
     /// The reference solution with this index does not meet its task's goal.
     Unsolved(usize),
-    /// The condition that a lesson step waits for does not hold within its time limit.
+    /// The condition that an exercise step waits for does not hold within its time limit.
     Unseen,
     /// The event that the learner is asked to classify does not occur in the run.
     NoEvent,
     /// The page refers to this placeholder or event, but the run does not contain it.
     Missing(String),
-    /// The lesson runner rejected an input, with this message.
+    /// The exercise runner rejected an input, with this message.
     Stuck(&'static str),
 }
 
-/// The result of playing a lesson.
+/// The result of playing an exercise.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Transcript {
-    /// Every page of the lesson, as it appeared just before the playthrough moved on from it.
+    /// Every page of the exercise, as it appeared just before the playthrough moved on from it.
     pub pages: Vec<Page>,
-    /// The problems found while playing the lesson.
+    /// The problems found while playing the exercise.
     pub problems: Vec<PlaybackProblem>,
-    /// Whether the lesson reached its end.
+    /// Whether the exercise reached its end.
     pub is_finished: bool,
     /// The learner progress that this playthrough would save.
     pub progress: LessonProgress,
@@ -88,15 +89,15 @@ impl Transcript {
     }
 }
 
-/// Plays a lesson to its end.
-pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
-    let mut player = Autoplayer::new(lesson, choices);
+/// Plays an exercise to its end.
+pub fn play(exercise: &Exercise, choices: Choices) -> Transcript {
+    let mut player = Autoplayer::new(exercise, choices);
     player.play_to_end();
 
     let Autoplayer { tutor, session, transcript, .. } = player;
     Transcript {
         is_finished: tutor.is_over(),
-        progress: tutor.progress(&session),
+        progress: tutor.progress(),
         end: Start::of(&session),
         digest: session.digest(),
         ..transcript
@@ -114,9 +115,9 @@ pub(super) struct Autoplayer {
 }
 
 impl Autoplayer {
-    pub fn new(lesson: &Lesson, choices: Choices) -> Autoplayer {
+    pub fn new(exercise: &Exercise, choices: Choices) -> Autoplayer {
         let (mut tutor, session) =
-            Tutor::start_unshuffled(lesson.clone(), LessonProgress::default());
+            Tutor::start_unshuffled(exercise.clone(), LessonProgress::default());
         // Turn off the tutor's look-ahead simulation. Only the UI needs it, to choose a playback
         // speed, and there is no UI here.
         tutor.simulates_ahead = false;
@@ -141,26 +142,26 @@ impl Autoplayer {
         }
     }
 
-    /// Performs the learner's actions for the current step. Breaks if the lesson cannot continue.
+    /// Performs the learner's actions for the current step. Breaks if the exercise cannot continue.
     pub fn play_step(&mut self) -> ControlFlow<()> {
         self.step_index = self.tutor.step_index();
         let step = self.tutor.current_step().clone();
         match &step {
-            LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => {}
-            LessonStep::Predict(_) | LessonStep::Quiz(_) | LessonStep::Compare(_) => {
+            ExerciseStep::Say(_) | ExerciseStep::Explain(_) | ExerciseStep::End(_) => {}
+            ExerciseStep::Predict(_) | ExerciseStep::Quiz(_) | ExerciseStep::Compare(_) => {
                 self.play_question(step.question());
             }
-            LessonStep::Label(_) | LessonStep::Classify(_) | LessonStep::Choose(_)
+            ExerciseStep::Label(_) | ExerciseStep::Classify(_) | ExerciseStep::Choose(_)
                 if self.tutor.is_missed() =>
             {
                 self.report(TroubleKind::NoEvent);
             }
-            LessonStep::Label(label) => {
+            ExerciseStep::Label(label) => {
                 let _ = self.send(label_input(label.answer, self.choices.answers));
             }
-            LessonStep::Classify(_) | LessonStep::Choose(_) => self.play_incident_step(),
-            LessonStep::Do(task) => return self.play_task(task),
-            LessonStep::Watch(_) => {
+            ExerciseStep::Classify(_) | ExerciseStep::Choose(_) => self.play_incident_step(),
+            ExerciseStep::Do(task) => return self.play_task(task),
+            ExerciseStep::Watch(_) => {
                 let skipped = self.tutor.step(&mut self.session, Input::Skip);
                 if skipped.is_err() || self.tutor.is_missed() {
                     self.report(TroubleKind::Unseen);
@@ -218,7 +219,7 @@ impl Autoplayer {
         ControlFlow::Continue(())
     }
 
-    /// Answers a `Classify` or `Choose` step of an incident lesson.
+    /// Answers a `Classify` or `Choose` step of an incident exercise.
     fn play_incident_step(&mut self) {
         let inputs = match self.choices.answers {
             Answers::Skipped => vec![Input::Skip],

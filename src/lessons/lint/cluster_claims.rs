@@ -1,4 +1,4 @@
-//! Checks what a lesson's text says about the size of the cluster and of its quorums, as in "A
+//! Checks what an exercise's text says about the size of the cluster and of its quorums, as in "A
 //! leader needs 3 nodes".
 //!
 //! It knows only the phrases in `claim_at`. Any other count may be about some of the nodes.
@@ -16,7 +16,7 @@ const SUBJECTS: [&str; 7] =
 /// Words that may come between a verb and its number, as in "needs the votes of at least 3 nodes".
 const FILLERS: [&str; 8] = ["the", "votes", "of", "from", "at", "least", "only", "all"];
 
-/// The sizes in the runs of one lesson step.
+/// The sizes in the runs of one exercise step.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sizes {
     clusters: BTreeSet<usize>,

@@ -1,11 +1,11 @@
-//! Checks the literal node names and numbers in a lesson's text against its runs.
+//! Checks the literal node names and numbers in an exercise's text against its runs.
 //!
 //! Placeholders are always right, because the run fills them. A literal can be wrong from the
 //! start, or become wrong when the seed or a setting changes.
 //!
-//! [`check`] plays the lesson and collects the [`Facts`] of each step. It then scans each text word
-//! by word. For example, "n2 is the leader" is reported unless `n2` led during that step, and "150
-//! ms" unless that duration is a setting, a measurement or one of the lesson's `figures`.
+//! [`check`] plays the exercise and collects the [`Facts`] of each step. It then scans each text
+//! word by word. For example, "n2 is the leader" is reported unless `n2` led during that step, and
+//! "150 ms" unless that duration is a setting, a measurement or one of the exercise's `figures`.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Session, write_ron};
 use crate::lessons::format::extract_text::{address, texts, words};
-use crate::lessons::format::{Choice, Lesson, LessonStep};
+use crate::lessons::format::{Choice, Exercise, ExerciseStep};
 use crate::lessons::tutor::Tutor;
 use crate::lessons::tutor::diagrams_and_metrics::MetricValue;
 use crate::sim::Address;
@@ -50,7 +50,7 @@ const ROUNDING_TOLERANCE: f64 = 1e-6;
 /// The words by which a text may call a node the leader.
 const LEADING_ROLES: [&str; 4] = ["leader", "primary", "coordinator", "commander"];
 
-/// A number from a lesson's text or from its run, tagged with its unit: none, milliseconds or
+/// A number from an exercise's text or from its run, tagged with its unit: none, milliseconds or
 /// nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Quantity {
@@ -59,7 +59,7 @@ enum Quantity {
     Nodes(f64),
 }
 
-/// The facts observed during one lesson step, such as which nodes were leaders or crashed,
+/// The facts observed during one exercise step, such as which nodes were leaders or crashed,
 /// collected over all its runs. The node names and numbers in the step's text are checked against
 /// them.
 #[derive(Clone, Debug, Default)]
@@ -137,25 +137,25 @@ impl Facts {
     }
 }
 
-/// Lists the hard-coded node names and numbers in the lesson's texts that its runs contradict.
-pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
-    let mut facts_by_step = vec![Facts::default(); lesson.steps().len()];
-    visit_pages::visit_all_pages(lesson, &mut |tutor, session| {
+/// Lists the hard-coded node names and numbers in the exercise's texts that its runs contradict.
+pub(crate) fn check(exercise: &Exercise) -> Vec<Problem> {
+    let mut facts_by_step = vec![Facts::default(); exercise.steps().len()];
+    visit_pages::visit_all_pages(exercise, &mut |tutor, session| {
         facts_by_step[tutor.step_index].observe(tutor, session);
     });
-    // Skip lessons about an incident: their numbers are checked separately, against the incident's
-    // sources.
-    if lesson.scenario.incident().is_some() {
+    // Skip exercises about an incident: their numbers are checked separately, against the
+    // incident's sources.
+    if exercise.scenario.incident().is_some() {
         return Vec::new();
     }
 
     let mut problems = Vec::new();
-    for (path, text) in texts(lesson) {
-        // A text outside the steps, such as the lesson's goal, has no run to check against.
+    for (path, text) in texts(exercise) {
+        // A text outside the steps, such as the exercise's goal, has no run to check against.
         let &[Field("steps"), Item(step_index), ref path_in_step @ ..] = &path[..] else {
             continue;
         };
-        let step = &lesson.steps()[step_index];
+        let step = &exercise.steps()[step_index];
         let step_facts = &facts_by_step[step_index];
         if !step_facts.shows_run || is_wrong_option(step, path_in_step) {
             continue;
@@ -163,9 +163,9 @@ pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
 
         // A `Predict` step's text describes events that happen in later steps. Check it against
         // what is observed from this step up to the `Explain` step that reveals the outcome.
-        let last = lesson.explain_step_index(step_index).unwrap_or(step_index);
+        let last = exercise.explain_step_index(step_index).unwrap_or(step_index);
         let facts = facts_by_step[step_index..=last].iter().fold(step_facts.clone(), Facts::merge);
-        let mut known = quotable_numbers(lesson, step);
+        let mut known = quotable_numbers(exercise, step);
         known.extend(&facts.measured);
 
         let words = words(text);
@@ -182,7 +182,7 @@ pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
 }
 
 /// Returns whether `path` leads to the text of a wrong option, which is meant to be false.
-fn is_wrong_option(step: &LessonStep, path: &[Step]) -> bool {
+fn is_wrong_option(step: &ExerciseStep, path: &[Step]) -> bool {
     let [Field("options"), Item(index), Field("text")] = path else {
         return false;
     };
@@ -262,7 +262,7 @@ fn check_number(
 ) -> Option<Mismatch> {
     let word_at = |index: usize| words.get(index).map_or("", String::as_str);
     let word = word_at(index);
-    let numeral = word.strip_suffix('%').unwrap_or(word);
+    let numeral = word.trim_suffix('%');
     let number = parse_number(numeral)?;
     // Find the number's unit. In a range such as "150 to 300 ms", it follows the second number.
     let unit = if word_at(index + 1) == "to" { word_at(index + 3) } else { word_at(index + 1) };
@@ -333,11 +333,11 @@ fn is_same(one: Quantity, other: Quantity) -> bool {
 }
 
 /// Lists the numbers that a step's text may quote: those in its run's settings, faults and
-/// durations, and those that the lesson declares in `figures`.
-fn quotable_numbers(lesson: &Lesson, step: &LessonStep) -> Vec<Quantity> {
-    let mut texts = settings_as_ron(lesson, step);
+/// durations, and those that the exercise declares in `figures`.
+fn quotable_numbers(exercise: &Exercise, step: &ExerciseStep) -> Vec<Quantity> {
+    let mut texts = settings_as_ron(exercise, step);
     // Write a figure such as `1,500 ms` as a setting would be written: `1500ms`.
-    texts.extend(lesson.figures.iter().map(|figure| figure.replace([' ', ','], "")));
+    texts.extend(exercise.figures.iter().map(|figure| figure.replace([' ', ','], "")));
 
     // Split into tokens such as `0.5` and `150ms..300ms`, and then split the ranges.
     let tokens =
@@ -347,25 +347,25 @@ fn quotable_numbers(lesson: &Lesson, step: &LessonStep) -> Vec<Quantity> {
 
 /// Serialises everything that configures a step's run, so that its numbers can be read off the
 /// text.
-fn settings_as_ron(lesson: &Lesson, step: &LessonStep) -> Vec<String> {
+fn settings_as_ron(exercise: &Exercise, step: &ExerciseStep) -> Vec<String> {
     let mut texts = Vec::new();
     // A question's separate run is independent of the other steps.
     let steps_of_run = if let Some(scene) = step.scene() {
-        texts.push(write_ron(scene.base_scenario(lesson)));
+        texts.push(write_ron(scene.base_scenario(exercise)));
         texts.push(write_ron(&(&scene.faults, scene.at, scene.until)));
         std::slice::from_ref(step)
     } else {
-        texts.push(write_ron(lesson.scenario()));
-        lesson.steps()
+        texts.push(write_ron(exercise.scenario()));
+        exercise.steps()
     };
 
     for step in steps_of_run {
         texts.extend(step.probes().iter().map(|probe| write_ron(&(&probe.with, &probe.change))));
         texts.push(match step {
-            LessonStep::Do(task) => write_ron(&(&task.keys, &task.goal, &task.solutions)),
-            LessonStep::Watch(watch) => write_ron(&watch.until),
-            LessonStep::Compare(compare) => write_ron(&(&compare.runs, &compare.until)),
-            LessonStep::Explain(explain) => write_ron(&explain.events),
+            ExerciseStep::Do(task) => write_ron(&(&task.keys, &task.goal, &task.solutions)),
+            ExerciseStep::Watch(watch) => write_ron(&watch.until),
+            ExerciseStep::Compare(compare) => write_ron(&(&compare.runs, &compare.until)),
+            ExerciseStep::Explain(explain) => write_ron(&explain.events),
             _ => continue,
         });
     }

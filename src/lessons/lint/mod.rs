@@ -1,6 +1,6 @@
-//! The lesson linter, which reports problems with their positions in the file.
+//! The exercise linter, which reports problems with their positions in the file.
 //!
-//! It parses the lesson, checks text lengths, and plays the lesson to the end with each task
+//! It parses the exercise, checks text lengths, and plays it to the end with each task
 //! solution. Every event that feedback refers to must occur in the run.
 //!
 //! A problem's position is a path of field names and list indices (`Step`s), such as
@@ -15,7 +15,7 @@ pub(crate) mod visit_pages;
 use autoplay::{Answers, Choices, PlaybackProblem, TroubleKind, play};
 
 use super::format::extract_text::{MainText, main_text};
-use super::format::{Lesson, LessonStep, Tag};
+use super::format::{Exercise, ExerciseStep, Tag};
 use super::parse_lesson::read_with_problems;
 use super::tutor::learner_experiment::missing_event_label;
 use crate::lab::parse::source_map::Step;
@@ -23,47 +23,47 @@ use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report};
 use crate::lessons::LessonFile;
 
-/// Maximum number of words that a lesson step may show before the learner acts (about half a minute
-/// of reading).
-pub const BEAT_WORDS_MAX: usize = 80;
+/// Maximum number of words that an exercise step may show before the learner acts (about half a
+/// minute of reading).
+pub const PAGE_WORDS_MAX: usize = 80;
 /// Assumed reading speed. It is deliberately low, because not all learners read in their first
 /// language.
 pub const WORDS_PER_MINUTE: usize = 200;
 
-/// Lints the source text of a lesson. Returns no reports if the lesson is valid.
+/// Lints the source text of a lesson or an exercise. Returns no reports if it is valid.
 pub fn lint(name: &str, text: &str) -> Vec<Report> {
-    let (lesson, mut problems) = match read_with_problems(name, text) {
+    let (exercise, mut problems) = match read_with_problems(name, text) {
         Ok((LessonFile::Exercise(exercise), problems)) => (exercise, problems),
         Ok((LessonFile::Lesson(lesson), _)) => {
             return lesson.lint().into_iter().map(|problem| problem.report(name, text)).collect();
         }
         Err(report) => return vec![report],
     };
-    // Play the lesson only if it passes static validation.
+    // Play the exercise only if it passes static validation.
     if problems.is_empty() {
-        check_word_counts(&lesson, &mut problems);
-        check_playthroughs(&lesson, &mut problems);
+        check_word_counts(&exercise, &mut problems);
+        check_playthroughs(&exercise, &mut problems);
     }
-    // For a lesson that is not strict, `text_style` reports the same problems as warnings.
-    if problems.is_empty() && lesson.is_strict() {
-        problems = hard_coded_values::check(&lesson);
+    // For an exercise that is not strict, `text_style` reports the same problems as warnings.
+    if problems.is_empty() && exercise.is_strict() {
+        problems = hard_coded_values::check(&exercise);
     }
     problems.into_iter().map(|problem| problem.report(name, text)).collect()
 }
 
-fn check_word_counts(lesson: &Lesson, problems: &mut Vec<Problem>) {
+fn check_word_counts(exercise: &Exercise, problems: &mut Vec<Problem>) {
     let mut total_words = 0;
-    for WordCount { path, words } in word_counts(lesson) {
+    for WordCount { path, words } in word_counts(exercise) {
         total_words += words;
-        if words > BEAT_WORDS_MAX {
+        if words > PAGE_WORDS_MAX {
             let message = format!("{words} words are too many for one step");
-            let expected = format!("at most {BEAT_WORDS_MAX} words");
+            let expected = format!("at most {PAGE_WORDS_MAX} words");
             problems.push(Problem::at(&path, message, expected));
         }
     }
 
     let minutes = total_words.div_ceil(WORDS_PER_MINUTE);
-    if minutes > lesson.minutes as usize {
+    if minutes > exercise.minutes as usize {
         let message = format!("reading the text alone takes {minutes} minutes");
         let expected = format!("at least {minutes} minutes, or fewer words");
         problems.push(Problem::at(&[Field("minutes")], message, expected));
@@ -72,17 +72,17 @@ fn check_word_counts(lesson: &Lesson, problems: &mut Vec<Problem>) {
 
 /// The number of words that a step shows before the learner acts.
 struct WordCount {
-    /// The path of the step's main text in the lesson file.
+    /// The path of the step's main text in the exercise file.
     path: Vec<Step>,
     words: usize,
 }
 
-fn word_counts(lesson: &Lesson) -> Vec<WordCount> {
+fn word_counts(exercise: &Exercise) -> Vec<WordCount> {
     let mut counts = Vec::new();
-    for (index, step) in lesson.steps().iter().enumerate() {
+    for (index, step) in exercise.steps().iter().enumerate() {
         let MainText { field, text } = main_text(step);
         let mut words = count_words(text);
-        if let LessonStep::Compare(compare) = step {
+        if let ExerciseStep::Compare(compare) = step {
             words += compare.question.as_deref().map_or(0, count_words);
         }
         if let Some(question) = step.question() {
@@ -99,11 +99,11 @@ fn count_words(text: &str) -> usize {
     text.split_whitespace().count()
 }
 
-/// Lists the combinations of choices to test in a lesson. Each task solution is paired with the
+/// Lists the combinations of choices to test in an exercise. Each task solution is paired with the
 /// correct answers and with each wrong answer. One more combination skips every question.
-pub fn every_way(lesson: &Lesson) -> Vec<Choices> {
-    let most_solutions = lesson.steps().iter().map(solution_count).max().unwrap_or(0).max(1);
-    let most_wrong_answers = lesson.steps().iter().map(wrong_answer_count).max().unwrap_or(0);
+pub fn every_way(exercise: &Exercise) -> Vec<Choices> {
+    let most_solutions = exercise.steps().iter().map(solution_count).max().unwrap_or(0).max(1);
+    let most_wrong_answers = exercise.steps().iter().map(wrong_answer_count).max().unwrap_or(0);
     let mut strategies = vec![Answers::Right];
     strategies.extend((0..most_wrong_answers).map(Answers::Wrong));
 
@@ -117,24 +117,24 @@ pub fn every_way(lesson: &Lesson) -> Vec<Choices> {
     combinations
 }
 
-fn solution_count(step: &LessonStep) -> usize {
-    if let LessonStep::Do(task) = step { task.solutions.len() } else { 0 }
+fn solution_count(step: &ExerciseStep) -> usize {
+    if let ExerciseStep::Do(task) = step { task.solutions.len() } else { 0 }
 }
 
-fn wrong_answer_count(step: &LessonStep) -> usize {
+fn wrong_answer_count(step: &ExerciseStep) -> usize {
     match step {
-        LessonStep::Label(_) => Tag::ALL.len() - 1,
+        ExerciseStep::Label(_) => Tag::ALL.len() - 1,
         _ => step.question().map_or(0, |question| question.options.len() - 1),
     }
 }
 
-/// Plays the lesson with each solution, which also checks the feedback for wrong answers.
-fn check_playthroughs(lesson: &Lesson, problems: &mut Vec<Problem>) {
-    let mut playthroughs = every_way(lesson);
+/// Plays the exercise with each solution, which also checks the feedback for wrong answers.
+fn check_playthroughs(exercise: &Exercise, problems: &mut Vec<Problem>) {
+    let mut playthroughs = every_way(exercise);
     playthroughs.retain(|choices| choices.answers == Answers::Right);
     for choices in playthroughs {
-        for trouble in &play(lesson, choices).problems {
-            let problem = to_problem(lesson, choices, trouble);
+        for trouble in &play(exercise, choices).problems {
+            let problem = to_problem(exercise, choices, trouble);
             // Several playthroughs may fail at the same place. Report only the first.
             if !problems.iter().any(|known| known.path == problem.path) {
                 problems.push(problem);
@@ -143,48 +143,48 @@ fn check_playthroughs(lesson: &Lesson, problems: &mut Vec<Problem>) {
     }
 }
 
-/// Turns a problem of a playthrough into an error at the responsible field of the lesson file.
-fn to_problem(lesson: &Lesson, choices: Choices, problem: &PlaybackProblem) -> Problem {
+/// Turns a problem of a playthrough into an error at the responsible field of the exercise file.
+fn to_problem(exercise: &Exercise, choices: Choices, problem: &PlaybackProblem) -> Problem {
     let step_index = problem.step;
     let field = |name| path_in_step(step_index, &[Field(name)]);
     let solution = choices.solution + 1;
-    match (&problem.message, &lesson.steps()[step_index]) {
-        (TroubleKind::DoneBefore, LessonStep::Do(task)) => {
+    match (&problem.message, &exercise.steps()[step_index]) {
+        (TroubleKind::DoneBefore, ExerciseStep::Do(task)) => {
             let message = format!("the goal is already met when the task begins: {}", task.goal);
             Problem::at(&field("goal"), message, "a goal that does not hold yet")
         }
-        (TroubleKind::Unsolved(index), LessonStep::Do(task)) => {
+        (TroubleKind::Unsolved(index), ExerciseStep::Do(task)) => {
             let message = format!("this solution does not complete the task: {}", task.goal);
             let path = path_in_step(step_index, &[Field("solutions"), Item(*index)]);
             Problem::at(&path, message, "moves that reach the goal")
         }
-        (TroubleKind::Unsolved(_), LessonStep::Choose(_)) => {
+        (TroubleKind::Unsolved(_), ExerciseStep::Choose(_)) => {
             let message = "this solution does not meet the goal";
             Problem::at(&field("solution"), message, "changes that meet it")
         }
-        (TroubleKind::NoEvent, LessonStep::Classify(_)) => {
+        (TroubleKind::NoEvent, ExerciseStep::Classify(_)) => {
             Problem::at(&field("step"), "this step never appears", "a step of this run")
         }
-        (TroubleKind::Unseen, LessonStep::Watch(watch)) => {
+        (TroubleKind::Unseen, ExerciseStep::Watch(watch)) => {
             let message =
                 format!("this does not happen within {} with solution {solution}", watch.limit);
             Problem::at(&field("until"), message, "an event that every run of the lesson has")
         }
-        (TroubleKind::Unseen, LessonStep::Compare(compare)) => {
+        (TroubleKind::Unseen, ExerciseStep::Compare(compare)) => {
             let message =
                 format!("this does not happen within {}: {}", compare.limit, compare.until);
             Problem::at(&field("until"), message, "an event in one of the runs")
         }
-        (TroubleKind::NoEvent, LessonStep::Label(label)) => {
+        (TroubleKind::NoEvent, ExerciseStep::Label(label)) => {
             let message = format!("no such event with solution {solution}: {}", label.event);
             Problem::at(&field("event"), message, "an event that every run has")
         }
         (
             TroubleKind::Missing(missing),
-            LessonStep::Explain(_) | LessonStep::Quiz(_) | LessonStep::Compare(_),
+            ExerciseStep::Explain(_) | ExerciseStep::Quiz(_) | ExerciseStep::Compare(_),
         ) => {
-            let path =
-                path_of_missing_event(lesson, step_index, missing).unwrap_or_else(|| field("text"));
+            let path = path_of_missing_event(exercise, step_index, missing)
+                .unwrap_or_else(|| field("text"));
             let message = format!("{missing} is not in the run with solution {solution}");
             Problem::at(&path, message, "an event that every run of the lesson has")
         }
@@ -195,11 +195,15 @@ fn to_problem(lesson: &Lesson, choices: Choices, problem: &PlaybackProblem) -> P
     }
 }
 
-/// Locates the part of the lesson file that needs `missing`, an event or placeholder that the run
+/// Locates the part of the exercise file that needs `missing`, an event or placeholder that the run
 /// lacks. That part is an answer option, an experiment or the definition of a named event.
-fn path_of_missing_event(lesson: &Lesson, step_index: usize, missing: &str) -> Option<Vec<Step>> {
-    let LessonStep::Explain(explain) = &lesson.steps()[step_index] else {
-        return path_in_question(lesson, step_index, missing);
+fn path_of_missing_event(
+    exercise: &Exercise,
+    step_index: usize,
+    missing: &str,
+) -> Option<Vec<Step>> {
+    let ExerciseStep::Explain(explain) = &exercise.steps()[step_index] else {
+        return path_in_question(exercise, step_index, missing);
     };
 
     // For a placeholder such as `crash.time`, point at the definition of the event `crash`.
@@ -209,13 +213,13 @@ fn path_of_missing_event(lesson: &Lesson, step_index: usize, missing: &str) -> O
     }
 
     let prediction = explain.compares.as_deref()?;
-    let prediction_index = lesson.steps().iter().position(|step| step.name() == prediction)?;
-    path_in_question(lesson, prediction_index, missing)
+    let prediction_index = exercise.steps().iter().position(|step| step.name() == prediction)?;
+    path_in_question(exercise, prediction_index, missing)
 }
 
 /// Locates the predicate of the experiment or answer option whose event is `missing`.
-fn path_in_question(lesson: &Lesson, step_index: usize, missing: &str) -> Option<Vec<Step>> {
-    let step = &lesson.steps()[step_index];
+fn path_in_question(exercise: &Exercise, step_index: usize, missing: &str) -> Option<Vec<Step>> {
+    let step = &exercise.steps()[step_index];
     let options = step.question()?.options;
     let is_missing = |description: &str| missing == missing_event_label(description);
 
@@ -227,7 +231,7 @@ fn path_in_question(lesson: &Lesson, step_index: usize, missing: &str) -> Option
     Some(path_in_step(step_index, &[Field("options"), Item(index), Field(field)]))
 }
 
-/// Returns the path in the lesson file of a value inside a step.
+/// Returns the path in the exercise file of a value inside a step.
 fn path_in_step(step_index: usize, inner: &[Step]) -> Vec<Step> {
     [&[Field("steps"), Item(step_index)], inner].concat()
 }

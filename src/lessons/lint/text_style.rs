@@ -1,4 +1,4 @@
-//! Style checks for lesson text. They produce warnings, never errors.
+//! Style checks for exercise text. They produce warnings, never errors.
 
 use itertools::Itertools;
 
@@ -8,7 +8,7 @@ use crate::lab::{Problem, Report};
 use crate::lessons::format::extract_text::texts;
 use crate::lessons::parse_lesson::read_with_problems;
 
-/// Recommended maximum number of words that a lesson step shows before the learner acts.
+/// Recommended maximum number of words that an exercise's step shows before the learner acts.
 pub const STEP_WORDS_MAX: usize = 60;
 /// Recommended maximum number of words in a sentence.
 pub const SENTENCE_WORDS_MAX: usize = 25;
@@ -45,30 +45,31 @@ const DISCOURAGED_PHRASES: [(&str, &str); 28] = [
     ("please note", "leave it out"),
 ];
 
-/// Returns style warnings with their positions, or none if `text` does not parse as a lesson.
+/// Returns style warnings with their positions, or none if `text` does not parse as an exercise.
 pub fn advice(name: &str, text: &str) -> Vec<Report> {
-    // A lesson has stricter limits, which are errors.
-    let Ok((crate::lessons::LessonFile::Exercise(lesson), errors)) = read_with_problems(name, text)
+    // An exercise has stricter limits, which are errors.
+    let Ok((crate::lessons::LessonFile::Exercise(exercise), errors)) =
+        read_with_problems(name, text)
     else {
         return Vec::new();
     };
 
     let mut problems = Vec::new();
-    for WordCount { path, words } in word_counts(&lesson) {
+    for WordCount { path, words } in word_counts(&exercise) {
         if words > STEP_WORDS_MAX {
             let message = format!("{words} words are too many for one step");
             let expected = format!("at most {STEP_WORDS_MAX} words, or two steps");
             problems.push(Problem::at(&path, message, expected));
         }
     }
-    for (path, text) in texts(&lesson) {
+    for (path, text) in texts(&exercise) {
         check_phrases(&path, text, &mut problems);
         check_sentences(&path, text, &mut problems);
     }
-    // A strict lesson (version 2) gets these problems as errors from `lint` instead. The check
-    // plays the lesson, so the lesson must be valid.
-    if !lesson.is_strict() && errors.is_empty() {
-        problems.extend(super::hard_coded_values::check(&lesson));
+    // A strict exercise (version 2) gets these problems as errors from `lint` instead. The check
+    // plays the exercise, so the exercise must be valid.
+    if !exercise.is_strict() && errors.is_empty() {
+        problems.extend(super::hard_coded_values::check(&exercise));
     }
     problems.into_iter().map(|problem| problem.warning(name, text)).collect()
 }

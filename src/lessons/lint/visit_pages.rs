@@ -1,19 +1,19 @@
 //! Visits every page that a learner can see, for text and layout checks.
 //!
 //! One playthrough with the right answers moves from step to step. At each step, copies of the
-//! tutor (the lesson's state machine) and of its run try the other inputs.
+//! tutor (the exercise's state machine) and of its run try the other inputs.
 
 use super::autoplay::{Answers, Autoplayer, Choices};
 use crate::lab::Session;
-use crate::lessons::format::{Lesson, Tag};
+use crate::lessons::format::{Exercise, Tag};
 use crate::lessons::page_content::Input;
 use crate::lessons::progress::Answer;
 use crate::lessons::tutor::{CONFIDENCE_MAX, Tutor};
 
-/// Plays a lesson and calls `visit` on every page that it can show: the start and end of each step,
-/// its hints and experiments, and the feedback for each answer.
-pub(crate) fn visit_all_pages(lesson: &Lesson, visit: &mut dyn FnMut(&Tutor, &Session)) {
-    let mut player = Autoplayer::new(lesson, Choices { answers: Answers::Right, solution: 0 });
+/// Plays an exercise and calls `visit` on every page that it can show: the start and end of each
+/// step, its hints and experiments, and the feedback for each answer.
+pub(crate) fn visit_all_pages(exercise: &Exercise, visit: &mut dyn FnMut(&Tutor, &Session)) {
+    let mut player = Autoplayer::new(exercise, Choices { answers: Answers::Right, solution: 0 });
     loop {
         visit_alternative_pages(player.tutor.clone(), player.session.clone(), visit);
         if player.tutor.is_over() {
@@ -33,7 +33,7 @@ pub(crate) fn visit_all_pages(lesson: &Lesson, visit: &mut dyn FnMut(&Tutor, &Se
     }
 }
 
-/// Visits the pages of the current lesson step that a learner sees only on request or after a
+/// Visits the pages of the current exercise step that a learner sees only on request or after a
 /// particular answer: hints, experiment results and the feedback for each option.
 fn visit_alternative_pages(
     mut tutor: Tutor,

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::lab::{RunCommand, Session};
-use crate::sim::{EventId, Instant, Span};
+use crate::sim::{Instant, Span};
 
 /// The position of a run at the start of a lesson step.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,11 +27,6 @@ impl Start {
             at_us: session.clock().0,
             record: session.next_record().0,
         }
-    }
-
-    /// Returns the ID of the first trace record after this position in the run.
-    pub const fn record(self) -> EventId {
-        EventId(self.record)
     }
 
     /// Returns the virtual time at this position in the run.
@@ -67,12 +62,12 @@ impl Step {
     /// Replays the lesson step's user commands on `session`, and advances it to where the step
     /// ended.
     pub fn again(&self, session: &mut Session) {
-        go_on(session, &self.commands, self.end);
+        continue_to(session, &self.commands, self.end);
     }
 }
 
 /// Advances `session` to `end`, applying the user commands up to that time.
-pub fn go_on(session: &mut Session, commands: &[TimedCommand], end: Start) {
+pub fn continue_to(session: &mut Session, commands: &[TimedCommand], end: Start) {
     for (at, command) in commands.iter().filter(|(at, _)| *at <= end.at_us) {
         // `Session::apply` schedules a command 1 µs after the current time. Stop 1 µs before `at`,
         // so that the command takes effect exactly at `at`.

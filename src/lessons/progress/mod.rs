@@ -91,6 +91,7 @@ pub struct ResumePoint {
     pub commands: Vec<TimedCommand>,
     /// The events that lesson steps have recorded so far, keyed by the name that later steps use
     /// for them.
+    #[serde(rename = "marks")]
     pub named_events: BTreeMap<String, SavedMatch>,
     /// The user commands and final simulation position of each finished lesson step. It is used
     /// instead of `acts` if any step rewound the run, because a single list of commands cannot
@@ -310,6 +311,7 @@ impl LessonProgress {
 
     /// Lists the wrong answers, most confident first, because confident errors are the most readily
     /// corrected (Butterfield and Metcalfe 2001).
+    #[cfg(test)]
     pub fn errors(&self) -> Vec<(&str, &Answer)> {
         let mut wrong = Vec::new();
         for (key, answer) in &self.answers {

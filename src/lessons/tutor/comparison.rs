@@ -17,7 +17,7 @@ use crate::lab::{ComparisonRun, Session};
 use crate::lessons::conditions::predicate::{NodeRef, Predicate};
 use crate::lessons::conditions::{Match, SideRun};
 use crate::lessons::format::side_runs::{Compare, Run};
-use crate::lessons::format::{LessonStep, Move};
+use crate::lessons::format::{ExerciseStep, Move};
 use crate::sim::{Address, EventId, EventKind, Instant, ProcessState};
 
 /// The state of a side-by-side comparison of runs. The first run is the main session and is not
@@ -30,14 +30,8 @@ pub struct SideBySideRuns {
     pub others: Vec<ComparisonRun>,
     /// The nodes that are hidden from the learner.
     pub hidden: Vec<Address>,
-    /// Start time of the comparison.
-    pub since: Instant,
     /// Time at which the runs stop.
     pub stop: Instant,
-    /// Number of events that all runs share.
-    shared_events: u32,
-    /// Whether the runs stop just before the first event that differs.
-    stops_at_divergence: bool,
     /// Whether the runs have reached their stop time.
     pub(super) has_stopped: bool,
     /// Whether the comparison's stop condition is never met within its time limit.
@@ -56,10 +50,7 @@ impl SideBySideRuns {
             names,
             others,
             hidden,
-            since: now,
             stop: now,
-            shared_events: 0,
-            stops_at_divergence: false,
             has_stopped: true,
             stop_never_reached: false,
         }
@@ -68,23 +59,6 @@ impl SideBySideRuns {
     /// Returns whether the view has only the main run. A question uses such a view to hide nodes.
     fn has_single_run(&self) -> bool {
         self.others.is_empty()
-    }
-
-    /// Returns a sentence that says up to what time the compared runs are identical.
-    pub fn describe_common_prefix(&self, now: Instant) -> String {
-        if self.has_stopped && self.stops_at_divergence {
-            return format!("The runs are identical: {} events.", self.shared_events);
-        }
-        let shared_events = self.others.iter().map(|run| run.shared.events).min().unwrap_or(0);
-        // The runs have no events in common when their settings differ.
-        if shared_events == 0 {
-            return String::new();
-        }
-        let divergences = self.others.iter().filter_map(|run| run.shared.divergence);
-        match divergences.map(|divergence| divergence.at).min() {
-            Some(at) if at < now => format!("The runs are the same until {at}."),
-            _ => "The runs are the same so far.".to_owned(),
-        }
     }
 }
 
@@ -121,7 +95,7 @@ impl Preview {
     fn last_shared_time(&self) -> Option<Instant> {
         let divergences = self.shared.iter().filter_map(|shared| shared.divergence);
         let mut differs_at = divergences.map(|divergence| divergence.at).min()?;
-        // If the lesson hides a node, also stop before that node restarts or resumes. The runs
+        // If the exercise hides a node, also stop before that node restarts or resumes. The runs
         // already differ at that moment, even though the node has sent nothing yet.
         for run in &self.runs {
             if let Some(resumed_at) = first_resume_time(run, &self.hidden, self.since) {
@@ -178,23 +152,14 @@ impl Tutor {
             return false;
         }
         let step = self.current_step();
-        let has_question = step.question().is_some() || matches!(step, LessonStep::Label(_));
+        let has_question = step.question().is_some() || matches!(step, ExerciseStep::Label(_));
         let is_answered = self.is_closed() || self.step_state == StepState::PlayingOutcome;
         has_question && (!is_answered || self.withholds_feedback())
     }
 
     /// Returns whether the current step asks the learner to predict what will happen next.
     pub(crate) fn asks_prediction(&self) -> bool {
-        matches!(self.current_step(), LessonStep::Predict(_))
-    }
-
-    /// Describes how long the side-by-side runs were identical. Returns an empty string while a
-    /// question is open.
-    pub fn describe_common_prefix(&self, now: Instant) -> String {
-        match &self.compared_runs {
-            Some(comparison) if !self.has_open_question() => comparison.describe_common_prefix(now),
-            _ => String::new(),
-        }
+        matches!(self.current_step(), ExerciseStep::Predict(_))
     }
 
     /// Returns the names of the runs, or neutral labels if the names would reveal the answer.
@@ -220,11 +185,11 @@ impl Tutor {
     /// Sets up the side-by-side view, if the step that is being entered uses it.
     pub(super) fn set_up_side_by_side_view(&mut self, session: &mut Session) {
         let step = self.current_step();
-        if let LessonStep::Compare(compare) = step {
+        if let ExerciseStep::Compare(compare) = step {
             let compare = compare.clone();
             self.start_comparison(&compare, session);
-        } else if let Some(index) = self.lesson.explained_comparison(self.step_index) {
-            let comparison_step = &self.lesson.steps()[index];
+        } else if let Some(index) = self.exercise.explained_comparison(self.step_index) {
+            let comparison_step = &self.exercise.steps()[index];
             self.compared_runs = Some(self.finished_comparison(comparison_step, session.clock()));
         } else if let Some(selector) = step.scene().and_then(|scene| scene.hide.as_ref()) {
             // A question that hides nodes shows its single run without them.
@@ -245,7 +210,6 @@ impl Tutor {
 
         let preview = Preview::simulate(&runs, since, end, hidden.clone());
         let stop = self.comparison_stop_time(&compare.until, &preview);
-        let shared_events = preview.shared.iter().map(|shared| shared.events).min().unwrap_or(0);
         self.record_divergences(compare, &preview);
 
         // Applying a run's scripted actions advances its clock slightly, so the runs' clocks may
@@ -264,10 +228,7 @@ impl Tutor {
             names: compare.runs.iter().map(|run| run.name.clone()).collect(),
             others,
             hidden,
-            since,
             stop: stop.unwrap_or(end),
-            shared_events,
-            stops_at_divergence: compare.until == Predicate::Diverged,
             has_stopped: false,
             stop_never_reached: stop.is_none(),
         });
@@ -311,7 +272,7 @@ impl Tutor {
 
     /// Returns a view of the final state of a `Compare` step's runs, for the step that explains
     /// them.
-    fn finished_comparison(&self, comparison_step: &LessonStep, now: Instant) -> SideBySideRuns {
+    fn finished_comparison(&self, comparison_step: &ExerciseStep, now: Instant) -> SideBySideRuns {
         let names: Vec<String> = comparison_step.compared_runs().map(str::to_owned).collect();
         let others = names
             .iter()
@@ -339,7 +300,7 @@ impl Tutor {
         }
     }
 
-    /// Records where the compared runs diverge, as named events that later lesson steps can refer
+    /// Records where the compared runs diverge, as named events that later exercise steps can refer
     /// to.
     ///
     /// For each run except the first, the event has the run's name and marks where it diverges from

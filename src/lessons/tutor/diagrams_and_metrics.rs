@@ -1,6 +1,6 @@
-//! The diagram that a lesson step shows, and the metrics that its text refers to.
+//! The diagram that an exercise step shows, and the metrics that its text refers to.
 //!
-//! A lesson file specifies a diagram as a [`Picture`] and a metric as a [`Measure`]. This module
+//! An exercise file specifies a diagram as a [`Picture`] and a metric as a [`Measure`]. This module
 //! picks those of the current step, and computes each metric as a [`MetricReading`], such as "2
 //! alarms". A *milestone* is a notable event that the session has indexed, such as an election.
 
@@ -9,13 +9,13 @@ use crate::english;
 use crate::lab::{MilestoneEvent, Session};
 use crate::lessons::conditions::PredicateContext;
 use crate::lessons::conditions::predicate::{NodeRef, Predicate};
-use crate::lessons::format::LessonStep;
+use crate::lessons::format::ExerciseStep;
 use crate::lessons::format::diagrams_and_metrics::{Measure, Picture};
 use crate::lessons::format::side_runs::ToleranceCell;
 use crate::oracles::Signal;
 use crate::sim::{EventId, Instant, Span};
 
-/// The label and value of a lesson metric, such as the number of elections, in one run.
+/// The label and value of an exercise metric, such as the number of elections, in one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct MetricReading {
     pub label: String,
@@ -31,7 +31,7 @@ pub(crate) enum MetricValue {
 }
 
 impl MetricValue {
-    /// Formats the value in the same way as a number or duration in the lesson's text.
+    /// Formats the value in the same way as a number or duration in the exercise's text.
     pub(crate) fn text(self) -> String {
         match self {
             MetricValue::Count(count) => english::thousands(count),
@@ -147,9 +147,9 @@ fn read_queue_metric(
 impl Tutor {
     /// Returns the `Compare` step that the current step explains, if any. The current step inherits
     /// its diagram and metrics, unless it sets its own.
-    fn explained_step(&self) -> Option<&LessonStep> {
-        let index = self.lesson.explained_comparison(self.step_index)?;
-        Some(&self.lesson.steps()[index])
+    fn explained_step(&self) -> Option<&ExerciseStep> {
+        let index = self.exercise.explained_comparison(self.step_index)?;
+        Some(&self.exercise.steps()[index])
     }
 
     fn current_measures(&self) -> &[Measure] {
@@ -160,31 +160,31 @@ impl Tutor {
         }
     }
 
-    /// Returns the diagram to show during the current lesson step.
+    /// Returns the diagram to show during the current exercise step.
     pub(crate) fn current_diagram(&self) -> Picture {
         let step = self.current_step();
         // Answering undoes the experiments, so the run no longer shows what the feedback describes.
         let is_undone = self.is_closed() && step.has_open_probes() && !self.is_free_play();
-        let is_past_last_step = self.is_finished && !matches!(step, LessonStep::End(_));
+        let is_past_last_step = self.is_finished && !matches!(step, ExerciseStep::End(_));
         if is_undone || is_past_last_step {
             return Picture::Off;
         }
-        let inherited = self.explained_step().and_then(LessonStep::picture);
-        step.picture().or(inherited).or(self.lesson.picture).unwrap_or_default()
+        let inherited = self.explained_step().and_then(ExerciseStep::picture);
+        step.picture().or(inherited).or(self.exercise.picture).unwrap_or_default()
     }
 
     /// Lists the cells of the tolerance table (protocols by failure classes) that later questions
     /// ask the learner to predict. The diagram hides them until then.
     pub(crate) fn cells_to_predict(&self) -> Vec<ToleranceCell> {
-        let later = self.lesson.steps()[self.step_index + 1..].iter();
-        later.filter_map(|step| step.scene()?.predicted_cell(&self.lesson)).collect()
+        let later = self.exercise.steps()[self.step_index + 1..].iter();
+        later.filter_map(|step| step.scene()?.predicted_cell(&self.exercise)).collect()
     }
 
     /// Returns the index of the `Compare` step whose runs are on screen, if any.
     fn comparison_step_index(&self) -> Option<usize> {
         match self.current_step() {
-            LessonStep::Compare(_) => Some(self.step_index),
-            _ => self.lesson.explained_comparison(self.step_index),
+            ExerciseStep::Compare(_) => Some(self.step_index),
+            _ => self.exercise.explained_comparison(self.step_index),
         }
     }
 

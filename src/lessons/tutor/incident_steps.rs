@@ -1,4 +1,4 @@
-//! Runs the lesson steps about a real-world incident.
+//! Runs the exercise steps about a real-world incident.
 //!
 //! In a `Classify` step, the learner sees one event of the incident's failure cascade, and gives
 //! its failure class and then its role (fault, error or failure). The state `AwaitingConfidence`
@@ -14,7 +14,7 @@ use crate::lab::session::service_samples::PERIOD as SAMPLE_PERIOD;
 use crate::lessons::format::incident_steps::{
     CLASS_COUNT, Choose, Classification, Classify, classes, right_answer,
 };
-use crate::lessons::format::{LessonStep, Tag};
+use crate::lessons::format::{ExerciseStep, Tag};
 use crate::lessons::page_content::{Block, Input, OptionState, Reply};
 use crate::lessons::progress::Answer;
 use crate::sim::Instant;
@@ -31,20 +31,19 @@ pub(crate) enum Visibility {
 
 impl Tutor {
     fn incident(&self) -> &'static Incident {
-        self.lesson.scenario.incident().expect("checked when the lesson was read")
+        self.exercise.scenario.incident().expect("checked when the lesson was read")
     }
 
     /// Returns how much the screen may show about the event `id` in the incident's failure cascade.
-    /// The event is hidden until the lesson asks about it, and unlabelled until the learner has
+    /// The event is hidden until the exercise asks about it, and unlabelled until the learner has
     /// answered.
     pub(crate) fn visibility(&self, id: &str) -> Visibility {
         if self.is_free_play() {
             return Visibility::Shown;
         }
-        let asking_step =
-            self.lesson.steps().iter().position(
-                |step| matches!(step, LessonStep::Classify(classify) if classify.step == id),
-            );
+        let asking_step = self.exercise.steps().iter().position(
+            |step| matches!(step, ExerciseStep::Classify(classify) if classify.step == id),
+        );
         match asking_step {
             Some(index) if index > self.step_index => Visibility::Hidden,
             Some(index) if index == self.step_index && !self.is_closed() => Visibility::Unlabelled,
@@ -69,7 +68,7 @@ impl Tutor {
         session.advance_to(Instant(sample as u64 * SAMPLE_PERIOD.0), u64::MAX)
     }
 
-    /// Handles input for the lesson steps about an incident (`Classify` and `Choose`). Returns
+    /// Handles input for the exercise steps about an incident (`Classify` and `Choose`). Returns
     /// `None` if the input is not specific to them.
     pub(super) fn incident_input(
         &mut self,
@@ -77,11 +76,11 @@ impl Tutor {
         input: &Input,
     ) -> Option<Result<(), &'static str>> {
         match self.current_step() {
-            LessonStep::Classify(classify) if let Input::Digit(digit) = *input => {
-                let right = right_answer(&self.lesson, &classify.step);
+            ExerciseStep::Classify(classify) if let Input::Digit(digit) = *input => {
+                let right = right_answer(&self.exercise, &classify.step);
                 self.classify_input(digit, right)
             }
-            LessonStep::Choose(task) if self.step_state == StepState::Open => {
+            ExerciseStep::Choose(task) if self.step_state == StepState::Open => {
                 let task = task.clone();
                 self.choose_input(&task, session, input)
             }
@@ -169,7 +168,7 @@ impl Tutor {
         let chosen = incident.what_ifs_named(&names, &[]).unwrap_or_default();
         let scenario =
             incident.scenario_with(&chosen).map_err(|_| "these changes cannot be combined")?;
-        *session = Session::new(scenario, self.lesson.seed).in_lesson();
+        *session = Session::new(scenario, self.exercise.seed).in_lesson();
         session.advance_to(incident.end(), u64::MAX);
         let is_met =
             describe_unmet_goals(task, &IncidentRun::from_session(incident, session)).is_empty();
@@ -181,8 +180,10 @@ impl Tutor {
     /// Returns the inputs that answer the current `Classify` step, correctly if `is_right` is set.
     /// For any other kind of step, returns `Input::Skip`.
     pub(crate) fn incident_answer(&self, is_right: bool) -> Vec<Input> {
-        let LessonStep::Classify(classify) = self.current_step() else { return vec![Input::Skip] };
-        let right = right_answer(&self.lesson, &classify.step).unwrap_or_default();
+        let ExerciseStep::Classify(classify) = self.current_step() else {
+            return vec![Input::Skip];
+        };
+        let right = right_answer(&self.exercise, &classify.step).unwrap_or_default();
         let class = if is_right { right.class } else { (right.class + 1) % CLASS_COUNT };
         vec![Input::choose(class), Input::choose(right.role)]
     }
@@ -214,7 +215,7 @@ impl PageWriter<'_> {
     pub(crate) fn write_classify_step(&mut self, classify: &Classify) {
         let incident = self.tutor.incident();
         let Some(index) = incident.step_index(&classify.step) else { return };
-        let classes = classes(&self.tutor.lesson);
+        let classes = classes(&self.tutor.exercise);
         match self.tutor.step_state {
             StepState::EventMissed => {
                 self.missing_placeholders.push(classify.step.clone());
@@ -232,7 +233,7 @@ impl PageWriter<'_> {
                 self.write_tag_options();
             }
             _ => {
-                let right = right_answer(&self.tutor.lesson, &classify.step).unwrap_or_default();
+                let right = right_answer(&self.tutor.exercise, &classify.step).unwrap_or_default();
                 let choice =
                     self.tutor.answers.get(&classify.name).and_then(|answer| answer.choice);
                 let Grade { reply, remark } = grade(choice.map(Classification::from_choice), right);

@@ -10,12 +10,12 @@
 //! ```
 //!
 //! Before answering, the learner may run *probes*: experiments whose run temporarily replaces the
-//! question's run. In *free play*, which the screen calls "the lab", they leave the lesson to
+//! question's run. In *free play*, which the screen calls "the lab", they leave the exercise to
 //! experiment with its run.
 
 use super::{CONFIDENCE_MAX, Input, StepState, Tutor};
 use crate::lab::{Seek, Session};
-use crate::lessons::format::{LessonStep, Tag, Task};
+use crate::lessons::format::{ExerciseStep, Tag, Task};
 use crate::lessons::progress::{Answer, REASON_CHARS_MAX};
 use crate::sim::Instant;
 
@@ -70,7 +70,7 @@ impl Tutor {
                 }
                 self.answer(session, choice, Some(digit));
             }
-            (LessonStep::Label(label), StepState::Open) => {
+            (ExerciseStep::Label(label), StepState::Open) => {
                 let tag = Tag::ALL.get(option).ok_or("1 fault, 2 error, 3 failure")?;
                 let right = *tag == label.answer;
                 self.record_answer(Answer { choice: Some(option), right, ..Answer::default() });
@@ -84,7 +84,7 @@ impl Tutor {
     /// Records the chosen answer to a quiz without a confidence, so that one key answers it as in
     /// a lesson of the course.
     pub(crate) fn confirm_quiz(&mut self, session: &mut Session) {
-        if let LessonStep::Quiz(quiz) = self.current_step()
+        if let ExerciseStep::Quiz(quiz) = self.current_step()
             && let StepState::AwaitingConfidence(choice) = self.step_state
             && !quiz.reason
         {
@@ -178,13 +178,13 @@ impl Tutor {
     /// Returns a message that tells the learner what to do before continuing.
     pub fn first(&self) -> &'static str {
         let step = self.current_step();
-        if matches!(step, LessonStep::Classify(_)) {
+        if matches!(step, ExerciseStep::Classify(_)) {
             return "first press the number of a class, then that of a role";
         }
         if matches!(self.step_state, StepState::AwaitingConfidence(_)) {
             return "first say how sure you are: press 1, 2 or 3";
         }
-        if let LessonStep::Do(task) = step {
+        if let ExerciseStep::Do(task) = step {
             return self.task_reminder(task);
         }
         if self.is_clock_running() {
@@ -203,8 +203,8 @@ impl Tutor {
         }
     }
 
-    fn question_reminder(&self, step: &LessonStep) -> &'static str {
-        if matches!(step, LessonStep::Label(_)) {
+    fn question_reminder(&self, step: &ExerciseStep) -> &'static str {
+        if matches!(step, ExerciseStep::Label(_)) {
             "first name it: press 1, 2 or 3"
         } else if self.withholds_feedback() {
             "press the number of a choice; x skips the question, and counts as wrong"
@@ -225,14 +225,14 @@ impl Tutor {
             self.step_state == StepState::PlayingOutcome || self.is_comparison_running();
         match self.current_step() {
             // Showing a solution would replace the learner's own, which is about to succeed.
-            LessonStep::Do(_) if let Some(end) = self.completes_at => {
+            ExerciseStep::Do(_) if let Some(end) = self.completes_at => {
                 self.advance(session, end, u64::MAX);
             }
-            LessonStep::Do(_) => {
+            ExerciseStep::Do(_) => {
                 self.show_first_solution(session)?;
                 self.last_shown_task = Some(self.step_index);
             }
-            LessonStep::Watch(watch) => {
+            ExerciseStep::Watch(watch) => {
                 let end = self.step_start_snapshot().clock() + watch.limit;
                 self.advance(session, end, u64::MAX);
             }
@@ -250,16 +250,16 @@ impl Tutor {
 
     fn hint(&mut self) -> Result<(), &'static str> {
         match self.current_step() {
-            LessonStep::Do(task) if self.hints_shown < task.hints.len() => {
+            ExerciseStep::Do(task) if self.hints_shown < task.hints.len() => {
                 self.hints_shown += 1;
                 Ok(())
             }
-            LessonStep::Do(_) => Err("there are no more hints; x shows how"),
+            ExerciseStep::Do(_) => Err("there are no more hints; x shows how"),
             _ => Err("this step has no hints"),
         }
     }
 
-    /// Enters free play and saves the lesson's run, or leaves free play and restores that run.
+    /// Enters free play and saves the exercise's run, or leaves free play and restores that run.
     fn toggle_free_play(&mut self, session: &mut Session) -> Result<(), &'static str> {
         if self.withholds_feedback() {
             return Err("the lab is closed during an exam");

@@ -1,7 +1,7 @@
-//! Makes sure that, after a task, the lesson continues with a run that fits its later steps.
+//! Makes sure that, after a task, the exercise continues with a run that fits its later steps.
 //!
 //! A task accepts any run that meets its goal, but the steps that continue that run may need more.
-//! The learner's run is kept if they work with it. Otherwise the lesson's solution replaces it.
+//! The learner's run is kept if they work with it. Otherwise the exercise's solution replaces it.
 //!
 //! To find out, a copy of the tutor plays those later steps. They *work* if the run has every event
 //! that their texts and their feedback refer to.
@@ -9,7 +9,7 @@
 use super::{Input, Tutor};
 use crate::lab::Session;
 use crate::lessons::format::step_start_state::StartState;
-use crate::lessons::format::{LessonStep, Move, Task};
+use crate::lessons::format::{ExerciseStep, Move, Task};
 use crate::lessons::progress::Answer;
 
 const REPLACED: &str =
@@ -19,8 +19,8 @@ impl Tutor {
     /// Redoes a completed task with its first solution, if the learner's run would mislead later
     /// steps.
     pub(super) fn replace_unsuitable_run(&mut self, session: &mut Session) {
-        let LessonStep::Do(task) = self.current_step() else { return };
-        // The run already comes from one of the lesson's own solutions.
+        let ExerciseStep::Do(task) = self.current_step() else { return };
+        // The run already comes from one of the exercise's own solutions.
         if self.is_reference_run {
             return;
         }
@@ -34,7 +34,7 @@ impl Tutor {
 
     /// Returns whether the learner has done as much as a solution does, without meeting the goal.
     pub(crate) fn has_missed_goal(&self, session: &Session) -> bool {
-        let LessonStep::Do(task) = self.current_step() else { return false };
+        let ExerciseStep::Do(task) = self.current_step() else { return false };
         let has_used_all_commands = match self.faults_left(session) {
             Some(left) => left == 0,
             None => self.commands_in_step(session).len() >= commands_needed(task),
@@ -50,26 +50,28 @@ impl Tutor {
 
     /// Returns the index of the last step that uses the run in which the current step ends.
     fn last_dependent_step(&self) -> Option<usize> {
-        let lesson = &self.lesson;
+        let exercise = &self.exercise;
         let end_of_current_step = StartState::End(self.step_index);
-        (self.step_index + 1..lesson.steps().len()).rfind(|&index| {
-            let mut history = lesson.history(lesson.start_state(index));
-            self.uses_main_run(&lesson.steps()[index])
+        (self.step_index + 1..exercise.steps().len()).rfind(|&index| {
+            let mut history = exercise.history(exercise.start_state(index));
+            self.uses_main_run(&exercise.steps()[index])
                 && history.any(|state| state == end_of_current_step)
         })
     }
 
-    /// Returns whether a step draws the lesson's run or needs its events.
-    fn uses_main_run(&self, step: &LessonStep) -> bool {
+    /// Returns whether a step draws the exercise's run or needs its events.
+    fn uses_main_run(&self, step: &ExerciseStep) -> bool {
         if step.scene().is_some() {
             return false;
         }
         let is_only_text = match step {
-            LessonStep::Say(_) | LessonStep::End(_) => true,
-            LessonStep::Quiz(quiz) => quiz.options.iter().all(|option| option.evidence().is_none()),
+            ExerciseStep::Say(_) | ExerciseStep::End(_) => true,
+            ExerciseStep::Quiz(quiz) => {
+                quiz.options.iter().all(|option| option.evidence().is_none())
+            }
             _ => false,
         };
-        let picture = step.picture().or(self.lesson.picture).unwrap_or_default();
+        let picture = step.picture().or(self.exercise.picture).unwrap_or_default();
         picture.shows_run() || !is_only_text
     }
 
@@ -96,8 +98,8 @@ impl Tutor {
         match self.current_step() {
             // A prediction's feedback is checked at its `Explain` step, and a `Choose` step
             // simulates a run of its own.
-            LessonStep::Predict(_) | LessonStep::Choose(_) => return true,
-            LessonStep::Do(_) => {
+            ExerciseStep::Predict(_) | ExerciseStep::Choose(_) => return true,
+            ExerciseStep::Do(_) => {
                 self.judge(session);
                 if self.is_closed() {
                     // The goal holds already, so the learner would have nothing to do.

@@ -72,7 +72,7 @@ fn quotes_event_time(probe: &Probe) -> bool {
 
 impl Tutor {
     /// Returns whether the learner has run an experiment whose outcome the screen may show while
-    /// the question is still unanswered. See `LessonStep::has_open_probes` for the exceptions.
+    /// the question is still unanswered. See `ExerciseStep::has_open_probes` for the exceptions.
     pub(crate) fn shows_probe(&self) -> bool {
         self.has_open_question()
             && self.current_step().has_open_probes()

@@ -7,7 +7,7 @@
 use super::Tutor;
 use crate::lab::Session;
 use crate::lessons::Predicate;
-use crate::lessons::format::LessonStep;
+use crate::lessons::format::ExerciseStep;
 use crate::sim::Instant;
 
 /// What becomes of a task if the learner does nothing more.
@@ -19,7 +19,7 @@ pub(crate) enum Outlook {
     Misses(Vec<Predicate>),
 }
 
-/// A copy of the lesson and its run, which goes ahead of the screen.
+/// A copy of the exercise and its run, which goes ahead of the screen.
 #[derive(Clone, Debug)]
 pub(crate) struct Lookahead {
     tutor: Tutor,
@@ -48,7 +48,7 @@ impl Tutor {
     /// from replacing the learner's run with the task's own solution.
     pub(crate) const fn disable_lookahead_and_replacement(&mut self) {
         self.simulates_ahead = false;
-        // A run that counts as the lesson's own solution is never replaced.
+        // A run that counts as the exercise's own solution is never replaced.
         self.is_reference_run = true;
     }
 
@@ -62,7 +62,7 @@ impl Tutor {
 
     /// Lists the parts of the current task's goal that do not hold now.
     pub(crate) fn unmet_parts(&self, session: &Session) -> Vec<Predicate> {
-        let LessonStep::Do(task) = self.current_step() else { return Vec::new() };
+        let ExerciseStep::Do(task) = self.current_step() else { return Vec::new() };
         let context = self.step_context(session);
         let parts = match &task.goal {
             Predicate::All(parts) => parts.as_slice(),

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use super::shuffle_questions::{exam_paper, reseeded};
 use super::{Halves, StepState, Tutor};
 use crate::lab::Session;
-use crate::lessons::format::{Choice, Lesson, LessonStep};
+use crate::lessons::format::{Choice, Exercise, ExerciseStep};
 use crate::lessons::page_content::Block;
 use crate::lessons::progress::{Answer, LessonProgress};
 
@@ -19,7 +19,7 @@ pub(crate) struct MarkedExam {
     pub attempt: u32,
     salt: u32,
     /// The exam with the questions of this attempt, in their order.
-    exam: Lesson,
+    exam: Exercise,
     answers: BTreeMap<String, Answer>,
 }
 
@@ -32,7 +32,7 @@ pub(crate) struct MarkedQuestion {
 
 impl MarkedExam {
     /// Returns the latest finished attempt, unless that was at an exam with other questions.
-    pub fn latest(exam: &Lesson, saved: &LessonProgress) -> Option<MarkedExam> {
+    pub fn latest(exam: &Exercise, saved: &LessonProgress) -> Option<MarkedExam> {
         let earlier_attempts = saved.finished.checked_sub(1)?;
         // The attempt may have been made before the learner had a salt, so also try 0 (no salt).
         // The saved answers show which of the two exams was taken.
@@ -47,14 +47,14 @@ impl MarkedExam {
 
     /// Returns whether every question has a saved answer that agrees with the order of its options.
     fn has_every_answer(&self) -> bool {
-        self.exam.steps().iter().filter_map(LessonStep::question).all(|question| {
+        self.exam.steps().iter().filter_map(ExerciseStep::question).all(|question| {
             let Some(answer) = self.answers.get(question.name) else { return false };
             let chosen = answer.choice.and_then(|index| question.options.get(index));
             chosen.is_some_and(Choice::is_right) == answer.right
         })
     }
 
-    pub const fn exam(&self) -> &Lesson {
+    pub const fn exam(&self) -> &Exercise {
         &self.exam
     }
 
@@ -64,7 +64,7 @@ impl MarkedExam {
     }
 
     /// Lists the cases and the questions in the order in which they were asked.
-    pub fn scored_answers(&self) -> impl Iterator<Item = (&LessonStep, &Answer)> {
+    pub fn scored_answers(&self) -> impl Iterator<Item = (&ExerciseStep, &Answer)> {
         self.exam.steps().iter().filter_map(|step| Some((step, self.answers.get(step.name())?)))
     }
 
@@ -78,7 +78,7 @@ impl MarkedExam {
     }
 
     /// Simulates the run of one question again.
-    pub fn reopen(&self, step: &LessonStep) -> MarkedQuestion {
+    pub fn reopen(&self, step: &ExerciseStep) -> MarkedQuestion {
         let step = reseeded(&self.exam, step, self.attempt - 1, self.salt);
         let mut answer = self.answers.get(step.name()).cloned().unwrap_or_default();
         let options = step.question().map_or(&[][..], |question| question.options);
@@ -94,7 +94,7 @@ impl MarkedExam {
             answer.choice = None;
         }
 
-        let single_question = Lesson { steps: vec![step], ..self.exam.clone() };
+        let single_question = Exercise { steps: vec![step], ..self.exam.clone() };
         let (mut tutor, session) =
             Tutor::start_unshuffled(single_question, LessonProgress::default());
 

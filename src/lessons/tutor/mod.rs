@@ -1,4 +1,4 @@
-//! The tutor: the state machine of a lesson in progress.
+//! The tutor: the state machine of an exercise in progress.
 //!
 //! The caller owns the session and passes it in. The tutor decides which actions are allowed and
 //! grades by the events of the run. It asks for a prediction before each experiment (Crouch, Fagen,
@@ -8,9 +8,9 @@
 //! This file holds the state, and enters and leaves steps. `input` handles the learner's keys,
 //! `run_control` advances the simulation, and `page_writer` builds the page to show.
 //!
-//! A lesson has one *main run*, which most steps continue. *Side runs* are stored by name for later
-//! steps to search or continue. A *named event* is a trace event that a step has found and saved
-//! under a name, for later texts and predicates to refer to.
+//! An exercise has one *main run*, which most steps continue. *Side runs* are stored by name for
+//! later steps to search or continue. A *named event* is a trace event that a step has found and
+//! saved under a name, for later texts and predicates to refer to.
 
 pub mod comparison;
 pub(crate) mod diagrams_and_metrics;
@@ -37,7 +37,7 @@ pub(crate) use shuffle_questions::shuffle_options;
 
 use super::conditions::{Match, NamedEvents, PredicateContext, SideRun};
 use super::format::accessors::QuestionRef;
-use super::format::{Lesson, LessonStep, Question};
+use super::format::{Exercise, ExerciseStep, Question};
 use super::page_content::Block;
 pub use super::page_content::Input;
 use super::progress::checkpoint::Step;
@@ -49,10 +49,10 @@ use crate::sim::{Instant, Span};
 /// The highest confidence level that a learner can give with an answer (3 means certain).
 pub const CONFIDENCE_MAX: u8 = 3;
 
-/// The state of the current lesson step.
+/// The state of the current exercise step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum StepState {
-    /// The lesson step is waiting for the learner's input or for an event in the run.
+    /// The exercise step is waiting for the learner's input or for an event in the run.
     Open,
     /// The learner selected the answer option with this index, and must now say how confident they
     /// are. In a `Classify` step, it is the index of a failure class, and the event's role is next.
@@ -63,28 +63,30 @@ pub(super) enum StepState {
     PlayingOutcome,
     /// The step is complete, and the learner may continue.
     Complete,
-    /// The event that the lesson step expected did not occur in the run. In a `Choose` step, the
+    /// The event that the exercise step expected did not occur in the run. In a `Choose` step, the
     /// rerun missed the goal.
     EventMissed,
 }
 
-/// A lesson in progress.
+/// An exercise in progress.
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Tutor {
-    pub(super) lesson: Lesson,
+    pub(super) exercise: Exercise,
     pub(super) step_index: usize,
     pub(super) step_state: StepState,
-    /// The events that lesson steps have recorded by name, across all of the lesson's runs.
+    /// The events that exercise steps have recorded by name, across all of the exercise's runs.
     pub(super) named_events: NamedEvents,
     /// The entries of `named_events` that occurred in the current run rather than in another of the
-    /// lesson's runs.
+    /// exercise's runs.
     pub(super) current_run_events: NamedEvents,
-    /// Snapshot of the run at the start of the lesson.
+    /// Snapshot of the run at the start of the exercise.
     pub(super) lesson_start: Session,
-    /// Snapshots of the run at the start of each lesson step, up to and including the current step.
+    /// Snapshots of the run at the start of each exercise step, up to and including the current
+    /// step.
     pub(super) step_start_snapshots: Vec<Session>,
-    /// The user commands and final simulation position of each lesson step before the current one.
+    /// The user commands and final simulation position of each exercise step before the current
+    /// one.
     pub(super) finished_steps: Vec<Step>,
     /// Other runs that steps can refer to by name: the final states of earlier steps, and the runs
     /// of `Compare` steps.
@@ -99,53 +101,53 @@ pub struct Tutor {
     pub(super) attempt: u32,
     /// In an exam, the feedback that waits for the last page, by step name.
     pub(super) withheld_feedback: Option<BTreeMap<String, Vec<Block>>>,
-    /// The index of the latest task that the learner left to the lesson's solution.
+    /// The index of the latest task that the learner left to the exercise's solution.
     pub(super) last_shown_task: Option<usize>,
-    /// Whether the current task was completed by one of the lesson's own solutions. Such a run is
+    /// Whether the current task was completed by one of the exercise's own solutions. Such a run is
     /// never replaced (see `intended_run`).
     pub(super) is_reference_run: bool,
     /// A message for the learner that the UI shows outside the page, until `take_notice` clears it.
     pub(super) notice: Option<&'static str>,
     pub(super) saved_progress: LessonProgress,
     pub(super) hints_shown: usize,
-    /// The results of the experiments that the learner has run in this lesson step, keyed by
+    /// The results of the experiments that the learner has run in this exercise step, keyed by
     /// experiment index.
     pub(super) probe_results: SmallMap<usize, Option<Match>>,
     /// In a `Choose` step, the indices of the what-if changes that the learner has selected.
     pub(super) chosen_changes: BTreeSet<usize>,
-    /// Whether the learner has issued a command in this lesson step. During a task, simulated time
-    /// is stopped until they do.
+    /// Whether the learner has issued a command in this exercise step. During a task, simulated
+    /// time is stopped until they do.
     pub(super) has_acted: bool,
     /// Whether to simulate ahead to find the end of each step, so that the UI can set its playback
     /// speed.
     pub(super) simulates_ahead: bool,
-    /// Simulated time at which the current lesson step will complete if the learner does nothing
+    /// Simulated time at which the current exercise step will complete if the learner does nothing
     /// more.
     pub(super) completes_at: Option<Instant>,
-    /// The lesson's run, saved while the learner experiments freely outside the lesson. `None` at
-    /// all other times.
+    /// The exercise's run, saved while the learner experiments freely outside the exercise. `None`
+    /// at all other times.
     pub(super) saved_run: Option<Session>,
-    /// Set only during spaced review of a single question: the index of the lesson step that gives
-    /// the feedback. The review ends at that step.
+    /// Set only during spaced review of a single question: the index of the exercise step that
+    /// gives the feedback. The review ends at that step.
     pub(super) review_end: Option<usize>,
     pub(super) is_finished: bool,
 }
 
 impl Tutor {
-    /// Starts a lesson. `saved` is the progress saved from earlier attempts.
-    pub fn begin(lesson: Lesson, saved: LessonProgress) -> (Tutor, Session) {
-        let lesson = shuffle_questions::shuffle_if_exam(lesson, &saved, saved.finished);
-        let (mut tutor, session) = Tutor::start_unshuffled(lesson, saved);
+    /// Starts an exercise. `saved` is the progress saved from earlier attempts.
+    pub fn begin(exercise: Exercise, saved: LessonProgress) -> (Tutor, Session) {
+        let exercise = shuffle_questions::shuffle_if_exam(exercise, &saved, saved.finished);
+        let (mut tutor, session) = Tutor::start_unshuffled(exercise, saved);
         // An exam collects its feedback for the last page, instead of showing it at once.
-        tutor.withheld_feedback = tutor.lesson.exam.then(BTreeMap::new);
+        tutor.withheld_feedback = tutor.exercise.exam.then(BTreeMap::new);
         (tutor, session)
     }
 
-    /// Starts a lesson exactly as written, without shuffling an exam.
-    pub(super) fn start_unshuffled(lesson: Lesson, saved: LessonProgress) -> (Tutor, Session) {
-        let mut session = Session::new(lesson.scenario().clone(), lesson.seed).in_lesson();
-        if lesson.starts > Span::ZERO {
-            session.advance_to(Instant(lesson.starts.0), u64::MAX);
+    /// Starts an exercise exactly as written, without shuffling an exam.
+    pub(super) fn start_unshuffled(exercise: Exercise, saved: LessonProgress) -> (Tutor, Session) {
+        let mut session = Session::new(exercise.scenario().clone(), exercise.seed).in_lesson();
+        if exercise.starts > Span::ZERO {
+            session.advance_to(Instant(exercise.starts.0), u64::MAX);
         }
         let mut tutor = Tutor {
             step_index: 0,
@@ -164,7 +166,7 @@ impl Tutor {
             last_shown_task: None,
             is_reference_run: false,
             notice: None,
-            saved_progress: LessonProgress { lesson_hash: resume::hash(&lesson), ..saved },
+            saved_progress: LessonProgress { lesson_hash: resume::hash(&exercise), ..saved },
             hints_shown: 0,
             probe_results: SmallMap::new(),
             chosen_changes: BTreeSet::new(),
@@ -174,48 +176,48 @@ impl Tutor {
             saved_run: None,
             review_end: None,
             is_finished: false,
-            lesson,
+            exercise,
         };
         tutor.enter_step(&mut session, 0);
         (tutor, session)
     }
 
-    pub fn lesson(&self) -> &Lesson {
-        &self.lesson
+    pub fn exercise(&self) -> &Exercise {
+        &self.exercise
     }
 
-    /// Returns the index of the current lesson step.
+    /// Returns the index of the current exercise step.
     pub fn step_index(&self) -> usize {
         self.step_index
     }
 
-    /// Returns whether the lesson has ended.
+    /// Returns whether the exercise has ended.
     pub fn is_over(&self) -> bool {
         self.is_finished
     }
 
-    /// Returns whether the current lesson step has ended, either normally or because the event that
-    /// it expected did not occur.
+    /// Returns whether the current exercise step has ended, either normally or because the event
+    /// that it expected did not occur.
     pub fn is_closed(&self) -> bool {
         matches!(self.step_state, StepState::Complete | StepState::EventMissed)
     }
 
-    /// Returns whether the event that the current lesson step expected failed to occur.
+    /// Returns whether the event that the current exercise step expected failed to occur.
     pub fn is_missed(&self) -> bool {
         self.step_state == StepState::EventMissed
     }
 
-    /// Returns the events that lesson steps have recorded so far, keyed by name.
+    /// Returns the events that exercise steps have recorded so far, keyed by name.
     pub fn named_events(&self) -> &NamedEvents {
         &self.named_events
     }
 
-    pub(crate) fn current_step(&self) -> &LessonStep {
-        &self.lesson.steps()[self.step_index]
+    pub(crate) fn current_step(&self) -> &ExerciseStep {
+        &self.exercise.steps()[self.step_index]
     }
 
     fn has_next_step(&self) -> bool {
-        self.step_index + 1 < self.lesson.steps().len()
+        self.step_index + 1 < self.exercise.steps().len()
     }
 
     /// Returns whether the learner has left the lesson to experiment freely with its run.
@@ -241,8 +243,8 @@ impl Tutor {
 
     /// If the current step reveals the outcome of an earlier prediction, returns that question.
     pub(super) fn revealed_prediction(&self) -> Option<QuestionRef<'_>> {
-        let LessonStep::Explain(explain) = self.current_step() else { return None };
-        self.lesson.question(explain.compares.as_deref()?).map(Question::asked)
+        let ExerciseStep::Explain(explain) = self.current_step() else { return None };
+        self.exercise.question(explain.compares.as_deref()?).map(Question::asked)
     }
 
     /// Returns the snapshot of the run at the start of the current step.
@@ -269,26 +271,30 @@ impl Tutor {
         self.named_events.insert(name, found);
     }
 
-    /// Starts the lesson step at `index`, from the simulation state that the lesson specifies for
-    /// it.
+    /// Starts the exercise step at `index`, from the simulation state that the exercise specifies
+    /// for it.
     pub(super) fn enter_step(&mut self, session: &mut Session, index: usize) {
         let start = self.initial_run(index);
         self.enter_with_run(session, index, start);
     }
 
-    /// Starts the lesson step at `index`, from the simulation state `start`.
+    /// Starts the exercise step at `index`, from the simulation state `start`.
     pub(super) fn enter_with_run(&mut self, session: &mut Session, index: usize, start: Session) {
         *session = start.clone();
         self.reset_for_step(index, start);
         self.set_up_side_by_side_view(session);
 
         let has_events = match self.current_step() {
-            LessonStep::Classify(classify) => self.advance_to_event(classify, session),
+            ExerciseStep::Classify(classify) => self.advance_to_event(classify, session),
             _ => self.record_step_events(session),
         };
         self.step_state = match self.current_step() {
-            LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => StepState::Complete,
-            LessonStep::Label(_) | LessonStep::Classify(_) if !has_events => StepState::EventMissed,
+            ExerciseStep::Say(_) | ExerciseStep::Explain(_) | ExerciseStep::End(_) => {
+                StepState::Complete
+            }
+            ExerciseStep::Label(_) | ExerciseStep::Classify(_) if !has_events => {
+                StepState::EventMissed
+            }
             // An exam question can be answered only once.
             step if self.withholds_feedback() && self.first_answers.contains_key(step.name()) => {
                 StepState::Complete
@@ -296,7 +302,7 @@ impl Tutor {
             _ => StepState::Open,
         };
 
-        if matches!(self.current_step(), LessonStep::End(_)) {
+        if matches!(self.current_step(), ExerciseStep::End(_)) {
             self.finish();
         }
         self.simulate_ahead(session);
@@ -324,8 +330,8 @@ impl Tutor {
     /// the run has all of them.
     fn record_step_events(&mut self, session: &Session) -> bool {
         let wanted = match self.current_step() {
-            LessonStep::Label(label) => vec![(&label.name, &label.event)],
-            LessonStep::Explain(explain) => {
+            ExerciseStep::Label(label) => vec![(&label.name, &label.event)],
+            ExerciseStep::Explain(explain) => {
                 explain.events.iter().map(|event| (&event.name, &event.is)).collect()
             }
             _ => return true,
@@ -343,7 +349,7 @@ impl Tutor {
         has_all
     }
 
-    /// Leaves the current step for the next one, or ends the lesson.
+    /// Leaves the current step for the next one, or ends the exercise.
     pub(super) fn finish_step(&mut self, session: &mut Session) {
         if session.in_past() {
             session.seek(Seek::End);

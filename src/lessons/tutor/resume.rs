@@ -1,13 +1,13 @@
-//! Resuming a lesson from saved progress. If the lesson has changed or the engine produces a
+//! Resuming an exercise from saved progress. If the exercise has changed or the engine produces a
 //! different run, the learner's actions are replayed step by step.
 //!
 //! A [`ResumePoint`] holds the run's position at the start of each step (`starts`), the learner's
 //! commands, and the events that steps have named (`marks`). There are three ways back to it:
 //!
-//! 1. The lesson is unchanged: replay the commands exactly (`replay_exactly`).
-//! 2. That gives a different run, or the lesson was edited but the saved steps still line up:
+//! 1. The exercise is unchanged: replay the commands exactly (`replay_exactly`).
+//! 2. That gives a different run, or the exercise was edited but the saved steps still line up:
 //!    reissue the commands of each task, and fall back on its solution (`replay_loosely`).
-//! 3. The steps no longer line up: play the lesson's own solutions, up to the step after the last
+//! 3. The steps no longer line up: play the exercise's own solutions, up to the step after the last
 //!    saved result (`fast_forward`).
 
 use itertools::Itertools;
@@ -16,7 +16,7 @@ use super::run_control::GRACE;
 use super::shuffle_questions::shuffle_if_exam;
 use super::{StepState, Tutor};
 use crate::lab::Session;
-use crate::lessons::format::{Lesson, LessonStep};
+use crate::lessons::format::{Exercise, ExerciseStep};
 use crate::lessons::page_content::Input;
 use crate::lessons::progress::checkpoint::{Start, TimedCommand};
 use crate::lessons::progress::{LessonProgress, ResumePoint};
@@ -24,36 +24,36 @@ use crate::sim::rng::mix;
 use crate::sim::{Instant, Span};
 
 impl Tutor {
-    /// Resumes a lesson at the saved step. If the lesson or the engine has changed since, the
+    /// Resumes an exercise at the saved step. If the exercise or the engine has changed since, the
     /// learner's actions are replayed to reach that step.
-    pub fn resume(lesson: Lesson, saved: LessonProgress) -> (Tutor, Session) {
+    pub fn resume(exercise: Exercise, saved: LessonProgress) -> (Tutor, Session) {
         let point = saved.resume_point.clone().filter(|point| !point.starts.is_empty());
         let saved_hash = saved.lesson_hash;
-        let (mut tutor, mut session) = Tutor::begin(lesson, saved);
+        let (mut tutor, mut session) = Tutor::begin(exercise, saved);
         if let Some(point) = point {
             tutor.return_to(&mut session, &point, saved_hash);
         }
         (tutor, session)
     }
 
-    /// Brings a lesson that has just begun as close to the resume point as it can. `saved_hash` is
-    /// the hash that the lesson had when the point was saved.
+    /// Brings an exercise that has just begun as close to the resume point as it can. `saved_hash`
+    /// is the hash that the exercise had when the point was saved.
     fn return_to(&mut self, session: &mut Session, point: &ResumePoint, saved_hash: u64) {
         self.answers = self.saved_progress.current_answers();
         self.first_answers.clone_from(&self.answers);
 
-        let is_same_lesson = saved_hash == self.saved_progress.lesson_hash;
-        if !is_same_lesson && !self.matches_saved_steps(point) {
+        let is_same_exercise = saved_hash == self.saved_progress.lesson_hash;
+        if !is_same_exercise && !self.matches_saved_steps(point) {
             let index = self.resume_step_index(point);
             self.fast_forward(session, index);
             return;
         }
         // The resume point is beyond the last step, so stay at the first.
-        if point.starts.len() > self.lesson.steps().len() {
+        if point.starts.len() > self.exercise.steps().len() {
             return;
         }
 
-        if is_same_lesson {
+        if is_same_exercise {
             let tutor_at_start = self.clone();
             let session_at_start = session.clone();
             if self.replay_exactly(session, point) {
@@ -65,10 +65,10 @@ impl Tutor {
         self.replay_loosely(session, point);
     }
 
-    /// Lists the indices of the lesson steps for which the saved progress has an answer or a
+    /// Lists the indices of the exercise steps for which the saved progress has an answer or a
     /// recorded event.
     fn saved_step_indices(&self, point: &ResumePoint) -> Vec<usize> {
-        let names = self.lesson.steps().iter().map(LessonStep::name);
+        let names = self.exercise.steps().iter().map(ExerciseStep::name);
         names
             .positions(|name| {
                 point.named_events.contains_key(name) || self.answers.contains_key(name)
@@ -76,12 +76,12 @@ impl Tutor {
             .collect()
     }
 
-    /// Returns whether the lesson steps before the resume point still match the answers and events
-    /// in the saved progress.
+    /// Returns whether the exercise steps before the resume point still match the answers and
+    /// events in the saved progress.
     fn matches_saved_steps(&self, point: &ResumePoint) -> bool {
-        let steps = self.lesson.steps();
+        let steps = self.exercise.steps();
         let resume_index = point.starts.len() - 1;
-        // An edited lesson must not resume on or beyond its final page.
+        // An edited exercise must not resume on or beyond its final page.
         if resume_index >= steps.len() - 1 {
             return false;
         }
@@ -92,13 +92,13 @@ impl Tutor {
         !has_later_result && !lacks_earlier_result
     }
 
-    /// Returns the index of the lesson step to resume at: the one after the last step that has a
-    /// saved answer or event. It is capped so that the lesson never resumes on its final page.
+    /// Returns the index of the exercise step to resume at: the one after the last step that has a
+    /// saved answer or event. It is capped so that the exercise never resumes on its final page.
     fn resume_step_index(&self, point: &ResumePoint) -> usize {
-        let steps = self.lesson.steps();
+        let steps = self.exercise.steps();
         let mut index = self.saved_step_indices(point).last().map_or(0, |last| last + 1);
         // An exam that has changed is shuffled anew, so a question may have moved before that step.
-        if self.lesson.exam
+        if self.exercise.exam
             && let Some(unanswered) = steps
                 .iter()
                 .position(|step| step.is_question() && !self.answers.contains_key(step.name()))
@@ -109,13 +109,13 @@ impl Tutor {
         index.min(step_before_final_page)
     }
 
-    /// Replays the saved lesson steps exactly. Returns whether the simulation reached the same
+    /// Replays the saved exercise steps exactly. Returns whether the simulation reached the same
     /// positions as when they were saved.
     fn replay_exactly(&mut self, session: &mut Session, point: &ResumePoint) -> bool {
         for (saved_step, start) in point.steps().iter().zip(&point.starts) {
             // A step with runs of its own is only played to its end. Any other step must start at
             // the saved position, or the engine has produced a different run.
-            if self.lesson.uses_side_runs(self.step_index) {
+            if self.exercise.uses_side_runs(self.step_index) {
                 self.advance(session, Instant(u64::MAX), u64::MAX);
             } else if Start::of(session) == *start {
                 saved_step.again(session);
@@ -126,7 +126,7 @@ impl Tutor {
             self.save_step_end(session);
             self.enter_step(session, self.step_index + 1);
         }
-        self.lesson.uses_side_runs(self.step_index)
+        self.exercise.uses_side_runs(self.step_index)
             || point.starts.last() == Some(&Start::of(session))
     }
 
@@ -140,12 +140,12 @@ impl Tutor {
         }
     }
 
-    /// Plays the lesson from its first step to the resume point, without requiring the run to match
-    /// the saved one. Stops early at a task that cannot be completed.
+    /// Plays the exercise from its first step to the resume point, without requiring the run to
+    /// match the saved one. Stops early at a task that cannot be completed.
     fn replay_loosely(&mut self, session: &mut Session, point: &ResumePoint) {
         for (saved_step, start) in point.steps().iter().zip(&point.starts) {
             match self.current_step() {
-                LessonStep::Do(_) => {
+                ExerciseStep::Do(_) => {
                     self.replay_task(session, *start, &saved_step.commands);
                     if self.step_state != StepState::Complete {
                         return;
@@ -153,7 +153,7 @@ impl Tutor {
                 }
                 // `Watch` and `Compare` steps only play the run, so fast-forward them. Continue
                 // even if the event that they wait for never occurs.
-                LessonStep::Watch(_) | LessonStep::Compare(_) => {
+                ExerciseStep::Watch(_) | ExerciseStep::Compare(_) => {
                     _ = self.step(session, Input::Skip);
                 }
                 _ => {}
@@ -189,40 +189,40 @@ impl Tutor {
         }
     }
 
-    /// Switches to an edited version of the lesson, at the step with the same name. The run is kept
-    /// unless the scenario, the step order, the current step or `Lesson::exam` has changed.
-    pub fn revise(&mut self, session: &mut Session, lesson: Lesson) {
-        let lesson = shuffle_if_exam(lesson, &self.saved_progress, self.attempt - 1);
-        if !has_same_outline(&self.lesson, &lesson) {
-            self.restart_with(session, lesson);
+    /// Switches to an edited version of the exercise, at the step with the same name. The run is
+    /// kept unless the scenario, the step order, the current step or `Exercise::exam` has changed.
+    pub fn revise(&mut self, session: &mut Session, exercise: Exercise) {
+        let exercise = shuffle_if_exam(exercise, &self.saved_progress, self.attempt - 1);
+        if !has_same_outline(&self.exercise, &exercise) {
+            self.restart_with(session, exercise);
             return;
         }
 
-        let is_step_edited = lesson.steps()[self.step_index] != *self.current_step();
-        self.saved_progress.lesson_hash = hash(&lesson);
-        self.lesson = lesson;
+        let is_step_edited = exercise.steps()[self.step_index] != *self.current_step();
+        self.saved_progress.lesson_hash = hash(&exercise);
+        self.exercise = exercise;
         if is_step_edited {
             // Leave free play, if the learner is in it.
             if let Some(run) = self.saved_run.take() {
                 *session = run;
             }
-            // Restart the edited lesson step. This cannot fail, because there is always a snapshot
-            // of the start of the current step.
+            // Restart the edited exercise step. This cannot fail, because there is always a
+            // snapshot of the start of the current step.
             let _ = self.rewind_to_step(session, self.step_index);
         }
     }
 
-    /// Starts an edited lesson afresh, skips to the step that the learner was at if it still
+    /// Starts an edited exercise afresh, skips to the step that the learner was at if it still
     /// exists, and keeps their answers.
-    fn restart_with(&mut self, session: &mut Session, lesson: Lesson) {
+    fn restart_with(&mut self, session: &mut Session, exercise: Exercise) {
         let name = self.current_step().name();
-        let still_exists = lesson.steps().iter().any(|step| step.name() == name);
-        let (mut tutor, mut run) = Tutor::start_unshuffled(lesson, self.saved_progress.clone());
+        let still_exists = exercise.steps().iter().any(|step| step.name() == name);
+        let (mut tutor, mut run) = Tutor::start_unshuffled(exercise, self.saved_progress.clone());
         if still_exists {
             tutor.skip_to(&mut run, name);
         }
         // Set this after skipping, which would record feedback on answers that were never given.
-        if tutor.lesson.exam {
+        if tutor.exercise.exam {
             tutor.withheld_feedback = Some(self.withheld_feedback.take().unwrap_or_default());
         }
         tutor.answers.append(&mut self.answers);
@@ -249,7 +249,7 @@ impl Tutor {
 
     /// Returns the progress to save. It holds each step's user commands and end position, from
     /// which the run can be replayed, but not the run itself.
-    pub fn progress(&self, _run: &Session) -> LessonProgress {
+    pub fn progress(&self) -> LessonProgress {
         let marks =
             self.named_events.iter().map(|(name, found)| (name.clone(), found.into())).collect();
         let starts = self.step_start_snapshots.iter().map(Start::of).collect();
@@ -263,16 +263,16 @@ impl Tutor {
 }
 
 /// Returns whether finishing a step saves an answer or an event under its name.
-fn saves_result(step: &LessonStep) -> bool {
-    matches!(step, LessonStep::Do(_) | LessonStep::Watch(_) | LessonStep::Compare(_))
+fn saves_result(step: &ExerciseStep) -> bool {
+    matches!(step, ExerciseStep::Do(_) | ExerciseStep::Watch(_) | ExerciseStep::Compare(_))
         || step.is_question()
 }
 
-/// Returns whether two versions of a lesson start the same run, have the same steps by name, and
+/// Returns whether two versions of an exercise start the same run, have the same steps by name, and
 /// agree on whether it is an exam.
-fn has_same_outline(old: &Lesson, new: &Lesson) -> bool {
-    let old_names = old.steps().iter().map(LessonStep::name);
-    let new_names = new.steps().iter().map(LessonStep::name);
+fn has_same_outline(old: &Exercise, new: &Exercise) -> bool {
+    let old_names = old.steps().iter().map(ExerciseStep::name);
+    let new_names = new.steps().iter().map(ExerciseStep::name);
     old.seed == new.seed
         && old.exam == new.exam
         && old.starts == new.starts
@@ -280,8 +280,8 @@ fn has_same_outline(old: &Lesson, new: &Lesson) -> bool {
         && old_names.eq(new_names)
 }
 
-/// Returns a platform-independent hash of the lesson.
-pub(super) fn hash(lesson: &Lesson) -> u64 {
-    let text = crate::lab::write_ron(lesson).expect("a lesson is plain data");
+/// Returns a platform-independent hash of the exercise.
+pub(super) fn hash(exercise: &Exercise) -> u64 {
+    let text = crate::lab::write_ron(exercise).expect("an exercise is plain data");
     text.bytes().fold(0, |hash, byte| mix(hash ^ u64::from(byte)))
 }

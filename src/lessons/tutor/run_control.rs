@@ -1,9 +1,9 @@
-//! Controls the simulation during a lesson: permits user commands, advances time, and detects when
-//! a lesson step is complete.
+//! Controls the simulation during an exercise: permits user commands, advances time, and detects
+//! when an exercise step is complete.
 //!
 //! The UI calls [`Tutor::apply`] for each command and [`Tutor::advance`] to let time pass. Both end
 //! in [`Tutor::judge`] when they may have completed a task (`Do`) or a `Watch` step. In *free play*
-//! the learner has left the lesson, so every command is allowed and nothing is judged.
+//! the learner has left the exercise, so every command is allowed and nothing is judged.
 //!
 //! `Session::in_past` means that the learner has rewound the run to look at earlier events. A step
 //! never completes there.
@@ -12,7 +12,7 @@ use super::{StepState, Tutor};
 use crate::faults::{self, FaultSpec, Target};
 use crate::lab::{FaultStatus, RunCommand, Session};
 use crate::lessons::conditions::predicate::Predicate;
-use crate::lessons::format::{Key, LessonStep, Move, Task};
+use crate::lessons::format::{ExerciseStep, Key, Move, Task};
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, FaultId, Instant, ProtocolEvent, Record, Span,
 };
@@ -32,8 +32,8 @@ impl Tutor {
             return false;
         }
         match (self.current_step(), self.step_state) {
-            (_, StepState::PlayingOutcome) | (LessonStep::Watch(_), StepState::Open) => true,
-            (LessonStep::Do(_), StepState::Open) => self.has_acted,
+            (_, StepState::PlayingOutcome) | (ExerciseStep::Watch(_), StepState::Open) => true,
+            (ExerciseStep::Do(_), StepState::Open) => self.has_acted,
             (_, StepState::Open) => self.is_comparison_running(),
             _ => false,
         }
@@ -45,7 +45,7 @@ impl Tutor {
         self.current_step().scene()?.until.map(|until| Instant(until.0))
     }
 
-    /// Returns the simulated time at which the current lesson step will complete if the learner
+    /// Returns the simulated time at which the current exercise step will complete if the learner
     /// does nothing more.
     pub fn due(&self) -> Option<Instant> {
         if self.is_free_play() || !self.is_clock_running() {
@@ -62,10 +62,10 @@ impl Tutor {
         }
     }
 
-    /// Returns the node that the UI should select when the current task starts, if the lesson names
-    /// one.
+    /// Returns the node that the UI should select when the current task starts, if the exercise
+    /// names one.
     pub fn selects(&self, session: &Session) -> Option<Address> {
-        let LessonStep::Do(Task { select: Some(who), .. }) = self.current_step() else {
+        let ExerciseStep::Do(Task { select: Some(who), .. }) = self.current_step() else {
             return None;
         };
         let context = self.predicate_context(session);
@@ -73,16 +73,16 @@ impl Tutor {
         nodes.find(|node| context.matches_node(who, Some(*node)))
     }
 
-    /// Returns the predicate that completes the current lesson step, if it has one.
+    /// Returns the predicate that completes the current exercise step, if it has one.
     fn completion_predicate(&self) -> Option<&Predicate> {
         match self.current_step() {
-            LessonStep::Do(task) => Some(&task.goal),
-            LessonStep::Watch(watch) => Some(&watch.until),
+            ExerciseStep::Do(task) => Some(&task.goal),
+            ExerciseStep::Watch(watch) => Some(&watch.until),
             _ => None,
         }
     }
 
-    /// Simulates a copy of the run ahead to find when the current lesson step will complete, and
+    /// Simulates a copy of the run ahead to find when the current exercise step will complete, and
     /// stores that time in `completes_at`.
     pub(super) fn simulate_ahead(&mut self, session: &Session) {
         self.completes_at = None;
@@ -98,7 +98,7 @@ impl Tutor {
             return;
         }
         let end = match self.current_step() {
-            LessonStep::Watch(watch) => self.step_start_snapshot().clock() + watch.limit,
+            ExerciseStep::Watch(watch) => self.step_start_snapshot().clock() + watch.limit,
             _ => self.goal_deadline(session),
         };
         let mut tutor = self.clone();
@@ -132,7 +132,7 @@ impl Tutor {
     /// # Errors
     /// Fails if the step is not a task or the solution does not meet the goal.
     pub fn show(&mut self, session: &mut Session, solution: usize) -> Result<(), &'static str> {
-        let LessonStep::Do(task) = self.current_step() else {
+        let ExerciseStep::Do(task) = self.current_step() else {
             return Err("this step isn't a task");
         };
         let actions = solution_of(task, solution).to_vec();
@@ -181,8 +181,8 @@ impl Tutor {
             return Err("the lesson is over; F continues this run in the lab");
         }
         match self.current_step() {
-            LessonStep::Do(_) => self.may_act_in_task(session),
-            LessonStep::Predict(_) => Err(match self.step_state {
+            ExerciseStep::Do(_) => self.may_act_in_task(session),
+            ExerciseStep::Predict(_) => Err(match self.step_state {
                 StepState::AwaitingConfidence(_) => {
                     "say how sure you are before you inject a fault"
                 }
@@ -208,7 +208,7 @@ impl Tutor {
 
     /// Says why a step that is neither a task nor a prediction accepts no commands.
     fn why_no_commands(&self) -> &'static str {
-        let is_watching = matches!(self.current_step(), LessonStep::Watch(_))
+        let is_watching = matches!(self.current_step(), ExerciseStep::Watch(_))
             && self.step_state == StepState::Open;
         let is_playing = is_watching
             || self.step_state == StepState::PlayingOutcome
@@ -225,7 +225,7 @@ impl Tutor {
     /// Returns how many more faults the learner may inject in the current task, or `None` if there
     /// is no limit.
     pub fn faults_left(&self, session: &Session) -> Option<u32> {
-        let LessonStep::Do(Task { faults: Some(limit), .. }) = self.current_step() else {
+        let ExerciseStep::Do(Task { faults: Some(limit), .. }) = self.current_step() else {
             return None;
         };
         let task_start = self.step_start_snapshot().clock();
@@ -246,7 +246,7 @@ impl Tutor {
         command: RunCommand,
     ) -> Result<Option<FaultId>, &'static str> {
         let command = match self.current_step() {
-            LessonStep::Do(task) if !self.is_free_play() => {
+            ExerciseStep::Do(task) if !self.is_free_play() => {
                 apply_key_overrides(command, &task.keys)
             }
             _ => command,
@@ -264,7 +264,7 @@ impl Tutor {
     fn is_duplicate_fault(&self, session: &Session, command: &RunCommand) -> bool {
         let RunCommand::Inject { fault: new_fault, .. } = command else { return false };
         let is_unlimited_task =
-            matches!(self.current_step(), LessonStep::Do(Task { faults: None, .. }));
+            matches!(self.current_step(), ExerciseStep::Do(Task { faults: None, .. }));
         // Before the learner's first action in this task, a command cannot be a repeated press.
         if !is_unlimited_task || self.is_free_play() || !self.has_acted {
             return false;
@@ -277,7 +277,7 @@ impl Tutor {
 
     /// Returns whether every solution of the current task injects a fault.
     fn needs_fault(&self) -> bool {
-        let LessonStep::Do(task) = self.current_step() else { return false };
+        let ExerciseStep::Do(task) = self.current_step() else { return false };
         let is_injection =
             |action: &Move| matches!(action, Move::Inject(_) | Move::For(..) | Move::Press(_));
         task.solutions.iter().all(|solution| solution.iter().any(is_injection))
@@ -301,7 +301,7 @@ impl Tutor {
     }
 
     /// Advances the run to `target` in at most `moves_max` simulation steps, stopping early if the
-    /// lesson step completes. Returns `false` if more simulation steps are needed.
+    /// exercise step completes. Returns `false` if more simulation steps are needed.
     pub fn advance(&mut self, session: &mut Session, target: Instant, moves_max: u64) -> bool {
         if self.is_free_play() {
             return session.advance_to(target, moves_max);
@@ -324,8 +324,8 @@ impl Tutor {
         self.advance_until_complete(session, target, moves_max)
     }
 
-    /// Advances the run to `target`, or until the lesson step completes. Unlike `advance`, it does
-    /// so even if the clock is stopped. Returns `false` if `moves_max` steps were not enough.
+    /// Advances the run to `target`, or until the exercise step completes. Unlike `advance`, it
+    /// does so even if the clock is stopped. Returns `false` if `moves_max` steps were not enough.
     pub(super) fn advance_until_complete(
         &mut self,
         session: &mut Session,
@@ -333,14 +333,14 @@ impl Tutor {
         moves_max: u64,
     ) -> bool {
         let target = match self.current_step() {
-            LessonStep::Watch(watch) => {
+            ExerciseStep::Watch(watch) => {
                 target.min(self.step_start_snapshot().clock() + watch.limit)
             }
             _ => target,
         };
-        // The lesson step's goal may already hold, so `needs_first_check` forces one check, at the
-        // first event that is not a message, timer or disk write. After that, the goal is checked
-        // only after events that can affect it.
+        // The exercise step's goal may already hold, so `needs_first_check` forces one check, at
+        // the first event that is not a message, timer or disk write. After that, the goal is
+        // checked only after events that can affect it.
         let mut needs_first_check = true;
         for _ in 0..moves_max {
             let first_new_record = session.next_record();
@@ -363,8 +363,8 @@ impl Tutor {
     }
 
     /// Returns whether the trace records since `first_new_record` may have completed the current
-    /// lesson step. Messages, timers and disk writes are ignored, unless the step's predicate must
-    /// be checked after every simulation step.
+    /// exercise step. Messages, timers and disk writes are ignored, unless the step's predicate
+    /// must be checked after every simulation step.
     fn may_affect_condition(
         &self,
         session: &Session,
@@ -384,7 +384,7 @@ impl Tutor {
         })
     }
 
-    /// Completes the current lesson step if its goal or stop condition holds. Call this after
+    /// Completes the current exercise step if its goal or stop condition holds. Call this after
     /// changing the session directly.
     pub fn judge(&mut self, session: &Session) {
         if self.step_state != StepState::Open || self.is_free_play() || session.in_past() {
@@ -399,7 +399,7 @@ impl Tutor {
 
     /// Marks a `Watch` step's event as missed if the step's time limit has passed.
     fn end_watch_if_timed_out(&mut self, session: &Session) {
-        if let LessonStep::Watch(watch) = self.current_step()
+        if let ExerciseStep::Watch(watch) = self.current_step()
             && self.step_state == StepState::Open
             && session.clock() >= self.step_start_snapshot().clock() + watch.limit
         {
@@ -459,7 +459,7 @@ fn solution_of(task: &Task, solution: usize) -> &[Move] {
     task.solutions.get(solution).or(task.solutions.last()).map_or(&[], Vec::as_slice)
 }
 
-/// Converts a scripted action from a lesson file to a user command, resolving key presses with
+/// Converts a scripted action from an exercise file to a user command, resolving key presses with
 /// `keys` and the selected node. Returns `None` for a wait or an unknown key.
 pub(super) fn command_of(
     action: &Move,

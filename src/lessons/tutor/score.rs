@@ -4,7 +4,7 @@
 //! learner must pass both: on-call cases, which its file lists as `Say` steps, and questions.
 
 use super::{StepState, Tutor};
-use crate::lessons::format::LessonStep;
+use crate::lessons::format::ExerciseStep;
 use crate::lessons::progress::Answer;
 
 /// The first answers to the checks of one attempt.
@@ -34,11 +34,14 @@ pub(crate) struct Halves {
 }
 
 impl Halves {
-    pub(super) fn tally<'a>(checks: impl Iterator<Item = (&'a LessonStep, &'a Answer)>) -> Halves {
+    pub(super) fn tally<'a>(
+        checks: impl Iterator<Item = (&'a ExerciseStep, &'a Answer)>,
+    ) -> Halves {
         let mut cases = Score { right: 0, asked: 0 };
         let mut questions = Score { right: 0, asked: 0 };
         for (step, answer) in checks {
-            let half = if matches!(step, LessonStep::Say(_)) { &mut cases } else { &mut questions };
+            let half =
+                if matches!(step, ExerciseStep::Say(_)) { &mut cases } else { &mut questions };
             half.asked += 1;
             if answer.right {
                 half.right += 1;
@@ -54,16 +57,16 @@ impl Halves {
 
 impl Tutor {
     /// Returns whether the answer to a step counts towards the score.
-    pub(super) fn is_check(&self, step: &LessonStep) -> bool {
-        if self.lesson.exam {
+    pub(super) fn is_check(&self, step: &ExerciseStep) -> bool {
+        if self.exercise.exam {
             return true;
         }
-        if matches!(step, LessonStep::Say(_)) {
+        if matches!(step, ExerciseStep::Say(_)) {
             return false;
         }
-        // A prediction is not scored, because it is made before the lesson has taught the answer. A
-        // question whose own run continues after the answer (`until`) is a prediction too.
-        let is_prediction = matches!(step, LessonStep::Predict(_) | LessonStep::Compare(_))
+        // A prediction is not scored, because it is made before the exercise has taught the answer.
+        // A question whose own run continues after the answer (`until`) is a prediction too.
+        let is_prediction = matches!(step, ExerciseStep::Predict(_) | ExerciseStep::Compare(_))
             || step.scene().is_some_and(|scene| scene.until.is_some());
         // In an exercise with a task, a question's experiments (probes) try out fixes. The results
         // give the answer away, so it is not scored. Without a task, they are only clues.
@@ -72,8 +75,8 @@ impl Tutor {
     }
 
     /// Lists the checks that this attempt has put to the learner, each with its first answer.
-    pub(crate) fn scored_answers(&self) -> impl Iterator<Item = (&LessonStep, &Answer)> {
-        let steps = self.lesson.steps().iter().filter(|step| self.is_check(step));
+    pub(crate) fn scored_answers(&self) -> impl Iterator<Item = (&ExerciseStep, &Answer)> {
+        let steps = self.exercise.steps().iter().filter(|step| self.is_check(step));
         steps.filter_map(|step| Some((step, self.first_answers.get(step.name())?)))
     }
 
@@ -99,7 +102,7 @@ impl Tutor {
     }
 
     fn task_count(&self) -> usize {
-        self.lesson.steps().iter().filter(|step| matches!(step, LessonStep::Do(_))).count()
+        self.exercise.steps().iter().filter(|step| matches!(step, ExerciseStep::Do(_))).count()
     }
 
     /// Returns the number that selects an exam's on-call cases. It differs between attempts and,
@@ -116,7 +119,7 @@ impl Tutor {
         self.answers.insert(name, answer);
     }
 
-    /// Ends the lesson, and records whether the attempt passed.
+    /// Ends the exercise, and records whether the attempt passed.
     pub(super) fn finish(&mut self) {
         self.is_finished = true;
         self.record_result();
@@ -125,14 +128,14 @@ impl Tutor {
     /// Records the pass if the learner has just solved the task that decides it, and only its
     /// explanation is left. Returns whether it did.
     pub(crate) fn pass_if_solved(&mut self) -> bool {
-        let is_solved = matches!(self.current_step(), LessonStep::Do(_))
+        let is_solved = matches!(self.current_step(), ExerciseStep::Do(_))
             && self.step_state == StepState::Complete;
         if !is_solved || self.has_result() {
             return false;
         }
-        let is_decided = self.lesson.steps()[self.step_index + 1..]
+        let is_decided = self.exercise.steps()[self.step_index + 1..]
             .iter()
-            .all(|step| matches!(step, LessonStep::Explain(_) | LessonStep::End(_)));
+            .all(|step| matches!(step, ExerciseStep::Explain(_) | ExerciseStep::End(_)));
         if !is_decided || !self.passes() {
             return false;
         }
@@ -145,9 +148,9 @@ impl Tutor {
         if !self.has_result() {
             let is_pass = self.passes();
             self.saved_progress.record_result(is_pass);
-            // An earlier version of the lesson may have had more steps.
+            // An earlier version of the exercise may have had more steps.
             self.saved_progress.reached =
-                self.saved_progress.reached.max(self.lesson.steps().len());
+                self.saved_progress.reached.max(self.exercise.steps().len());
         }
     }
 

@@ -10,11 +10,11 @@
 use itertools::Itertools;
 
 use super::Tutor;
-use crate::lessons::format::{Lesson, LessonStep};
+use crate::lessons::format::{Exercise, ExerciseStep};
 use crate::lessons::progress::LessonProgress;
 use crate::sim::rng::mix;
 
-/// Each attempt at an exam adds this much to the seeds. Lessons use seeds below this value, so an
+/// Each attempt at an exam adds this much to the seeds. Exercises use seeds below this value, so an
 /// exam does not repeat their runs.
 const SEED_STRIDE: u64 = 1_000;
 /// Maximum number of seeds to try when looking for a run that contains the events that an exam
@@ -33,14 +33,14 @@ fn shuffle<T>(items: &mut [T], seed: u64) {
 }
 
 /// Shuffles the options of a question.
-pub(crate) fn shuffle_options(step: &mut LessonStep, seed: u64) {
+pub(crate) fn shuffle_options(step: &mut ExerciseStep, seed: u64) {
     // Mix in the step's name, so that each question gets a permutation of its own.
     let seed = hash_name(step.name(), seed);
     match step {
-        LessonStep::Predict(question) | LessonStep::Quiz(question) => {
+        ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
             shuffle(&mut question.options, seed);
         }
-        LessonStep::Compare(compare) => shuffle(&mut compare.options, seed),
+        ExerciseStep::Compare(compare) => shuffle(&mut compare.options, seed),
         _ => {}
     }
 }
@@ -51,12 +51,12 @@ pub(crate) fn shuffle_options(step: &mut LessonStep, seed: u64) {
 /// The saved answers take precedence, because a stored attempt may have asked both questions of a
 /// pair. It then keeps its questions, and the next attempt still repeats none of them.
 fn keep_half_of_pairs(
-    steps: &mut Vec<LessonStep>,
+    steps: &mut Vec<ExerciseStep>,
     saved: &LessonProgress,
     attempts: u32,
     salt: u32,
 ) {
-    let questions = steps.iter().filter(|step| step.is_question()).map(LessonStep::name);
+    let questions = steps.iter().filter(|step| step.is_question()).map(ExerciseStep::name);
     let names: Vec<&str> = questions.collect();
     let paired = names.iter().filter(|name| names.contains(&other_of_pair(name).as_str()));
     let mut left_out: Vec<String> = paired.map(|name| (*name).to_owned()).collect();
@@ -93,40 +93,46 @@ fn hash_name(name: &str, seed: u64) -> u64 {
     name.bytes().fold(seed, |hash, byte| mix(hash ^ u64::from(byte)))
 }
 
-/// Returns the attempt's base seed. The `+ 1` keeps even the first attempt off the lessons' seeds.
+/// Returns the attempt's base seed. The `+ 1` keeps even the first attempt off the exercises'
+/// seeds.
 const fn first_seed(attempts: u32, salt: u32) -> u64 {
     (attempts as u64 + salt as u64 + 1) * SEED_STRIDE
 }
 
 /// Returns the questions and options of the exam in their order after this many attempts.
 pub(super) fn exam_paper(
-    mut lesson: Lesson,
+    mut exercise: Exercise,
     saved: &LessonProgress,
     attempts: u32,
     salt: u32,
-) -> Lesson {
+) -> Exercise {
     let seed = first_seed(attempts, salt);
-    keep_half_of_pairs(&mut lesson.steps, saved, attempts, salt);
-    for step in &mut lesson.steps {
+    keep_half_of_pairs(&mut exercise.steps, saved, attempts, salt);
+    for step in &mut exercise.steps {
         shuffle_options(step, seed);
     }
     // Shuffle each sequence of consecutive questions. All other steps keep their positions.
-    let is_quiz = |step: &LessonStep| matches!(step, LessonStep::Quiz(_));
-    for questions in lesson.steps.chunk_by_mut(|one, next| is_quiz(one) && is_quiz(next)) {
+    let is_quiz = |step: &ExerciseStep| matches!(step, ExerciseStep::Quiz(_));
+    for questions in exercise.steps.chunk_by_mut(|one, next| is_quiz(one) && is_quiz(next)) {
         shuffle(questions, seed);
     }
-    lesson
+    exercise
 }
 
 /// Gives a step of the exam the seed that it has after this many attempts. This simulates its run.
-pub(super) fn reseeded(exam: &Lesson, step: &LessonStep, attempts: u32, salt: u32) -> LessonStep {
+pub(super) fn reseeded(
+    exam: &Exercise,
+    step: &ExerciseStep,
+    attempts: u32,
+    salt: u32,
+) -> ExerciseStep {
     let first = first_seed(attempts, salt);
     // Take the first seed whose run has every event that the question's feedback refers to.
     for offset in first..first + SEEDS_MAX {
         let mut candidate = step.clone();
         let Some(scene) = candidate.scene_mut() else { break };
         scene.seed += offset;
-        let single_question = Lesson { steps: vec![candidate.clone()], ..exam.clone() };
+        let single_question = Exercise { steps: vec![candidate.clone()], ..exam.clone() };
         if Tutor::start_at_question(single_question, 0, 0).is_some() {
             return candidate;
         }
@@ -135,13 +141,17 @@ pub(super) fn reseeded(exam: &Lesson, step: &LessonStep, attempts: u32, salt: u3
 }
 
 /// Returns an exam as it appears after this many attempts, with new seeds and with questions and
-/// options shuffled. Any other lesson is returned as it is.
-pub(super) fn shuffle_if_exam(lesson: Lesson, saved: &LessonProgress, attempts: u32) -> Lesson {
-    if !lesson.exam {
-        return lesson;
+/// options shuffled. Any other exercise is returned as it is.
+pub(super) fn shuffle_if_exam(
+    exercise: Exercise,
+    saved: &LessonProgress,
+    attempts: u32,
+) -> Exercise {
+    if !exercise.exam {
+        return exercise;
     }
     let salt = saved.salt();
-    let mut exam = exam_paper(lesson, saved, attempts, salt);
+    let mut exam = exam_paper(exercise, saved, attempts, salt);
     let steps = std::mem::take(&mut exam.steps);
     exam.steps = steps.iter().map(|step| reseeded(&exam, step, attempts, salt)).collect();
     exam
@@ -155,7 +165,7 @@ mod tests {
     use crate::lessons::progress::Answer;
     use crate::lessons::{EXAM, find};
 
-    fn exam() -> Lesson {
+    fn exam() -> Exercise {
         find(EXAM)
             .expect("it is listed")
             .expect("it is valid")
@@ -163,8 +173,8 @@ mod tests {
             .expect("it is an exercise")
     }
 
-    fn questions(exam: &Lesson) -> BTreeSet<String> {
-        let questions = exam.steps().iter().filter_map(LessonStep::question);
+    fn questions(exam: &Exercise) -> BTreeSet<String> {
+        let questions = exam.steps().iter().filter_map(ExerciseStep::question);
         questions.map(|question| question.name.to_owned()).collect()
     }
 

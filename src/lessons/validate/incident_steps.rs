@@ -1,4 +1,4 @@
-//! Validates the lesson steps about a real-world incident (`Classify` and `Choose`).
+//! Validates the exercise steps about a real-world incident (`Classify` and `Choose`).
 //!
 //! A `Classify` step must name an event of the incident's failure cascade that has a class and a
 //! role. A `Choose` step must offer existing *what-ifs* (changes to rerun the incident with), and
@@ -13,7 +13,7 @@ use crate::lab::parse::source_map::Step;
 use crate::lessons::format::incident_steps::{Choose, Classify};
 
 impl Validator<'_> {
-    /// Returns the incident that the lesson is about, or reports that it has none.
+    /// Returns the incident that the exercise is about, or reports that it has none.
     fn require_incident(&mut self, path: &[Step]) -> Option<&'static Incident> {
         let incident = incidents::of(self.scenario);
         if incident.is_none() {

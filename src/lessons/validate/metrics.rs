@@ -1,7 +1,7 @@
-//! Validates the metrics (`measures`) and live data (`shows`) that a lesson step displays.
+//! Validates the metrics (`measures`) and live data (`shows`) that an exercise step displays.
 //!
-//! `path` locates a value in the lesson file, for error messages. `index_path(path, 1)` extends it
-//! to the second argument of a variant, such as the predicate in `Count("label", predicate)`.
+//! `path` locates a value in the exercise file, for error messages. `index_path(path, 1)` extends
+//! it to the second argument of a variant, such as the predicate in `Count("label", predicate)`.
 
 use super::{Validator, field_path, index_path, item_path};
 use crate::lab::parse::source_map::Step;
@@ -13,7 +13,7 @@ use crate::lessons::format::diagrams_and_metrics::{LiveData, Measure};
 const METRICS_MAX: usize = 3;
 
 impl Validator<'_> {
-    /// Validates the metrics that a lesson step displays (its `measures` field).
+    /// Validates the metrics that an exercise step displays (its `measures` field).
     pub(super) fn check_metrics(&mut self, measures: &[Measure], path: &[Step]) {
         if measures.len() > METRICS_MAX {
             let message = format!("{} measures are too many for one step", measures.len());
@@ -42,7 +42,7 @@ impl Validator<'_> {
         }
     }
 
-    /// Validates the live data, such as a queue length, that a lesson step displays (its `shows`
+    /// Validates the live data, such as a queue length, that an exercise step displays (its `shows`
     /// field).
     pub(super) fn check_live_data(&mut self, requested: &[LiveData], path: &[Step]) {
         for (index, data) in requested.iter().enumerate() {

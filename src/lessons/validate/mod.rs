@@ -1,7 +1,7 @@
-//! Semantic validation of a lesson.
+//! Semantic validation of an exercise.
 //!
-//! The validator walks the lesson's steps in order, and tracks which names of events and runs each
-//! may refer to. Each problem carries the *path* of the offending value in the file, such as
+//! The validator walks the exercise's steps in order, and tracks which names of events and runs
+//! each may refer to. Each problem carries the *path* of the offending value in the file, such as
 //! `[Field("steps"), Item(2), Field("goal")]` for the goal of the third step.
 
 mod incident_steps;
@@ -20,7 +20,7 @@ use questions::UnresolvedPrediction;
 use texts::SeenEvent;
 
 use super::format::text_placeholders::{RUN, SEEN, is_valid_name};
-use super::format::{End, Explain, Key, Label, Lesson, LessonStep, Move, Task, Watch};
+use super::format::{End, Exercise, ExerciseStep, Explain, Key, Label, Move, Task, Watch};
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::incidents;
@@ -29,25 +29,25 @@ use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Scenario};
 use crate::sim::Span;
 
-/// Maximum number of steps in a lesson.
+/// Maximum number of steps in an exercise.
 pub const STEPS_MAX: usize = 100;
-/// Maximum duration of a lesson, in minutes. Longer material should be split.
+/// Maximum duration of an exercise, in minutes. Longer material should be split.
 pub const MINUTES_MAX: u32 = 60;
 /// Maximum number of options in a question.
 pub const OPTIONS_MAX: usize = 4;
-/// The largest time limit that a lesson step may set for waiting on a condition (`Watch` and
+/// The largest time limit that an exercise step may set for waiting on a condition (`Watch` and
 /// `Compare` steps).
 pub const TIME_LIMIT_MAX: Span = Span::secs(60);
 /// Maximum number of reference solutions for a task, and of actions in one solution.
 pub const SOLUTIONS_MAX: usize = 16;
-/// Maximum length of the name of a lesson step, event or run, in characters.
+/// Maximum length of the name of an exercise step, event or run, in characters.
 pub const NAME_CHARS_MAX: usize = 40;
 
-/// Returns all validation problems of a lesson, in file order.
-pub(super) fn validate_lesson(lesson: &Lesson) -> Vec<Problem> {
+/// Returns all validation problems of an exercise, in file order.
+pub(super) fn validate_exercise(exercise: &Exercise) -> Vec<Problem> {
     let mut problems = Vec::new();
-    check_metadata(lesson, &mut problems);
-    let scenario = lesson.scenario();
+    check_metadata(exercise, &mut problems);
+    let scenario = exercise.scenario();
     if let Err(problem) = scenario.check() {
         problems.push(problem.under(&[Field("scenario")]));
     }
@@ -59,12 +59,12 @@ pub(super) fn validate_lesson(lesson: &Lesson) -> Vec<Problem> {
         unresolved_predictions: Vec::new(),
         problems,
     };
-    validator.check_steps(lesson);
+    validator.check_steps(exercise);
     validator.problems
 }
 
-fn check_metadata(lesson: &Lesson, problems: &mut Vec<Problem>) {
-    for (field, text) in [("title", &lesson.title), ("goal", &lesson.goal)] {
+fn check_metadata(exercise: &Exercise, problems: &mut Vec<Problem>) {
+    for (field, text) in [("title", &exercise.title), ("goal", &exercise.goal)] {
         let control_character = text.chars().find(|c| c.is_control());
         let message = match control_character {
             _ if text.trim().is_empty() => "this text is empty",
@@ -74,23 +74,23 @@ fn check_metadata(lesson: &Lesson, problems: &mut Vec<Problem>) {
         };
         problems.push(Problem::at(&[Field(field)], message, "one line of text"));
     }
-    if !(1..=MINUTES_MAX).contains(&lesson.minutes) {
-        let message = format!("a length of `{}` minutes is out of range", lesson.minutes);
+    if !(1..=MINUTES_MAX).contains(&exercise.minutes) {
+        let message = format!("a length of `{}` minutes is out of range", exercise.minutes);
         let expected = format!("1 to {MINUTES_MAX}");
         problems.push(Problem::at(&[Field("minutes")], message, expected));
     }
     // A file of version 3 has its own reader, so it is accepted without reaching this check.
-    if let Some(version) = lesson.version
+    if let Some(version) = exercise.version
         && !(1..=2).contains(&version)
     {
         let message = format!("this program cannot read version {version} of the lesson format");
         problems.push(Problem::at(&[Field("version")], message, "1, 2 or 3"));
     }
-    if lesson.sources.is_empty() {
+    if exercise.sources.is_empty() {
         let path = [Field("sources")];
         problems.push(Problem::at(&path, "the lesson cites no source", "at least one source"));
     }
-    for (index, source) in lesson.sources.iter().enumerate() {
+    for (index, source) in exercise.sources.iter().enumerate() {
         if source.trim().is_empty() {
             let path = [Field("sources"), Item(index)];
             problems.push(Problem::at(&path, "this source is empty", "authors, title, year"));
@@ -98,7 +98,7 @@ fn check_metadata(lesson: &Lesson, problems: &mut Vec<Problem>) {
     }
 }
 
-/// The validator's state as it walks the steps of a lesson in order.
+/// The validator's state as it walks the steps of an exercise in order.
 struct Validator<'a> {
     scenario: &'a Scenario,
     scope: Scope,
@@ -109,36 +109,36 @@ struct Validator<'a> {
 }
 
 impl<'a> Validator<'a> {
-    fn check_steps(&mut self, lesson: &'a Lesson) {
-        self.check_count(lesson.steps().len(), 1..=STEPS_MAX, "steps", &[Field("steps")]);
-        for (index, step) in lesson.steps().iter().enumerate() {
+    fn check_steps(&mut self, exercise: &'a Exercise) {
+        self.check_count(exercise.steps().len(), 1..=STEPS_MAX, "steps", &[Field("steps")]);
+        for (index, step) in exercise.steps().iter().enumerate() {
             let path = [Field("steps"), Item(index)];
             if let Some(name) = step.from() {
                 let kind = "earlier step or run of a comparison";
                 self.check_run_exists(name, kind, &field_path(&path, "from"));
             }
             // A step may return to an earlier state of the run, so recompute the events in scope.
-            self.scope.events = events_before(lesson, index);
+            self.scope.events = events_before(exercise, index);
             self.check_step(step, &path);
             self.scope.runs.insert(step.name().to_owned());
         }
         self.report_unresolved_predictions();
     }
 
-    fn check_step(&mut self, step: &'a LessonStep, path: &[Step]) {
+    fn check_step(&mut self, step: &'a ExerciseStep, path: &[Step]) {
         self.check_name(step.name(), &field_path(path, "name"));
         match step {
-            LessonStep::Say(say) => self.check_text(&say.text, path, "text"),
-            LessonStep::Predict(question) => self.check_predict_step(question, path),
-            LessonStep::Quiz(question) => self.check_quiz_step(question, path),
-            LessonStep::Do(task) => self.check_task_step(task, path),
-            LessonStep::Watch(watch) => self.check_watch_step(watch, path),
-            LessonStep::Label(label) => self.check_label_step(label, path),
-            LessonStep::Explain(explain) => self.check_explain_step(explain, path),
-            LessonStep::Compare(compare) => self.check_compare_step(compare, path),
-            LessonStep::Classify(classify) => self.check_classify_step(classify, path),
-            LessonStep::Choose(task) => self.check_choose_step(task, path),
-            LessonStep::End(end) => self.check_end_step(end, path),
+            ExerciseStep::Say(say) => self.check_text(&say.text, path, "text"),
+            ExerciseStep::Predict(question) => self.check_predict_step(question, path),
+            ExerciseStep::Quiz(question) => self.check_quiz_step(question, path),
+            ExerciseStep::Do(task) => self.check_task_step(task, path),
+            ExerciseStep::Watch(watch) => self.check_watch_step(watch, path),
+            ExerciseStep::Label(label) => self.check_label_step(label, path),
+            ExerciseStep::Explain(explain) => self.check_explain_step(explain, path),
+            ExerciseStep::Compare(compare) => self.check_compare_step(compare, path),
+            ExerciseStep::Classify(classify) => self.check_classify_step(classify, path),
+            ExerciseStep::Choose(task) => self.check_choose_step(task, path),
+            ExerciseStep::End(end) => self.check_end_step(end, path),
         }
         if let Some(intro) = step.review_intro() {
             self.check_text(intro, path, "context");
@@ -298,12 +298,12 @@ impl<'a> Validator<'a> {
 
 /// Lists the names of the events that earlier steps have recorded in the run of the step at
 /// `index`.
-fn events_before(lesson: &Lesson, index: usize) -> BTreeSet<String> {
-    // A lesson step with its own separate run cannot refer to events of the lesson's main run.
-    if lesson.steps()[index].scene().is_some() {
+fn events_before(exercise: &Exercise, index: usize) -> BTreeSet<String> {
+    // An exercise step with its own separate run cannot refer to events of the exercise's main run.
+    if exercise.steps()[index].scene().is_some() {
         return BTreeSet::new();
     }
-    lesson.event_names(lesson.start_state(index)).into_iter().map(str::to_owned).collect()
+    exercise.event_names(exercise.start_state(index)).into_iter().map(str::to_owned).collect()
 }
 
 /// Returns the path of a field of the value at `path`.

@@ -1,6 +1,6 @@
 //! Validates the names in a predicate: properties, faults, mechanisms, nodes and events.
 //!
-//! `path` locates the predicate in the lesson file. `field_path` extends it to a named field, and
+//! `path` locates the predicate in the exercise file. `field_path` extends it to a named field, and
 //! `index_path` to a positional argument: in `After("crash", p)`, index 0 is the name and 1 is `p`.
 
 use std::collections::BTreeSet;
@@ -18,17 +18,17 @@ use crate::mechanisms::Mechanism;
 use crate::oracles::ORACLES;
 use crate::sim::Span;
 
-/// The names that are in scope at a point in a lesson.
+/// The names that are in scope at a point in an exercise.
 #[derive(Default)]
 pub(super) struct Scope {
     /// Number of nodes in the scenario.
     pub node_count: u16,
-    /// Names of the events that earlier lesson steps recorded in the current run.
+    /// Names of the events that earlier exercise steps recorded in the current run.
     pub events: BTreeSet<String>,
-    /// Names of the events that earlier lesson steps recorded in any run. Text placeholders may
+    /// Names of the events that earlier exercise steps recorded in any run. Text placeholders may
     /// refer to any of them.
     pub all_events: BTreeSet<String>,
-    /// Names of the earlier lesson steps and comparison runs, which `from` and `In` may refer to.
+    /// Names of the earlier exercise steps and comparison runs, which `from` and `In` may refer to.
     pub runs: BTreeSet<String>,
 }
 
@@ -41,7 +41,7 @@ const EARLIER_EVENT: &str = "event that an earlier step named";
 
 impl Validator<'_> {
     /// Checks that every property, fault, node or event that `predicate` names exists. `path` is
-    /// its location in the lesson file.
+    /// its location in the exercise file.
     pub(super) fn check_predicate(&mut self, predicate: &Predicate, path: &[Step]) {
         self.check_nested(predicate, path, 0);
     }
@@ -102,7 +102,7 @@ impl Validator<'_> {
                 self.check_node_selector(node, &field_path(path, "node"));
             }
             Predicate::NodeState { who, .. } => {
-                self.check_node_selector(who, &field_path(path, "who"))
+                self.check_node_selector(who, &field_path(path, "who"));
             }
             Predicate::Leads(who)
             | Predicate::Returned(who)
@@ -166,7 +166,7 @@ impl Validator<'_> {
         }
     }
 
-    /// Checks that an earlier lesson step recorded an event called `name` in the current run.
+    /// Checks that an earlier exercise step recorded an event called `name` in the current run.
     pub(super) fn check_event_in_this_run(&mut self, name: &str, path: &[Step]) {
         if self.scope.events.contains(name) {
             return;
@@ -179,7 +179,7 @@ impl Validator<'_> {
         self.problems.push(problem);
     }
 
-    /// Checks that an earlier lesson step recorded an event called `name`, in any run.
+    /// Checks that an earlier exercise step recorded an event called `name`, in any run.
     pub(super) fn check_event_in_any_run(&mut self, name: &str, path: &[Step]) {
         if !self.scope.all_events.contains(name) {
             self.problems.push(unknown_name(

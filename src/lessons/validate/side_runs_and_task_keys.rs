@@ -1,7 +1,7 @@
 //! Validates `Compare` steps, the separate runs and experiments of questions, and the key bindings
 //! of tasks.
 //!
-//! The `path` arguments locate a value in the lesson file, so that each problem points at it.
+//! The `path` arguments locate a value in the exercise file, so that each problem points at it.
 
 use itertools::Itertools;
 
@@ -66,7 +66,7 @@ impl Validator<'_> {
         }
     }
 
-    /// Checks that a lesson step's time limit is positive and at most `TIME_LIMIT_MAX`.
+    /// Checks that an exercise step's time limit is positive and at most `TIME_LIMIT_MAX`.
     pub fn check_time_limit(&mut self, limit: Span, path: &[Step]) {
         if limit == Span::ZERO || limit > TIME_LIMIT_MAX {
             let message = format!("`{limit}` is out of range");

@@ -1,4 +1,4 @@
-//! Validates the texts of a lesson, and their placeholders such as `{crash.time}`.
+//! Validates the texts of an exercise, and their placeholders such as `{crash.time}`.
 //!
 //! A placeholder has one of four forms:
 //!

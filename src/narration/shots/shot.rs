@@ -68,7 +68,8 @@ pub(crate) struct Report {
     pub at: Instant,
     pub turn: TurningPointKind,
     pub nodes: Vec<Address>,
-    /// The node from which they all learned a transaction's outcome, directly or through each other.
+    /// The node from which they all learned a transaction's outcome, directly or through each
+    /// other.
     pub outcome_sender: Option<Address>,
 }
 

@@ -1,8 +1,8 @@
 //! Sets the playback speed of a shot, which shows one topic such as a request or an election.
 //!
-//! The shot's simulated time is split into *segments*, and each segment gets a real duration: a long
-//! one while a message is in flight or a timer runs, and a short one otherwise. Real times are in
-//! microseconds.
+//! The shot's simulated time is split into *segments*, and each segment gets a real duration: a
+//! long one while a message is in flight or a timer runs, and a short one otherwise. Real times are
+//! in microseconds.
 //!
 //! There are two ways to plan. `within` fits an ordinary shot into a time limit. `with_stops` is
 //! for the walkthrough of a fault, which has to reach each of its key events at a given real time.

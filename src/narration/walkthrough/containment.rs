@@ -1,7 +1,7 @@
 //! The mechanism that has contained a fault, such as failover or a retry.
 //!
-//! A mechanism counts only if one of the *steps*, the key events of the fault's walkthrough, shows it
-//! at work.
+//! A mechanism counts only if one of the *steps*, the key events of the fault's walkthrough, shows
+//! it at work.
 //!
 //! `Containment::of` first rules out the runs in which the fault was not contained. It then takes
 //! the last step that shows a mechanism directly, such as an election. Failing that, it asks why

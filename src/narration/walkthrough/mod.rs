@@ -1,15 +1,16 @@
 //! The *walkthrough* of a fault or a repair: the two to four key events that decide its outcome,
 //! and a verdict. For a leader crash, those are a timeout, an election and the next commit.
 //!
-//! The `readers` look for the events in the trace of a copy of the run that has gone ahead. They try
-//! the `Pattern` of one of the protocol's experiments first, and then the usual events of the fault's
-//! class. `verdict` judges the outcome, and `wording` puts both into English. A walkthrough without
-//! events still has a verdict. Nothing is inferred from a fault's type alone: each event and
-//! containment holds the `Evidence` of a record in the trace.
+//! The `readers` look for the events in the trace of a copy of the run that has gone ahead. They
+//! try the `Pattern` of one of the protocol's experiments first, and then the usual events of the
+//! fault's class. `verdict` judges the outcome, and `wording` puts both into English. A walkthrough
+//! without events still has a verdict. Nothing is inferred from a fault's type alone: each event
+//! and containment holds the `Evidence` of a record in the trace.
 //!
 //! For the explanation, `link` places each event in the chain from fault to failure, and
-//! `containment` says what stopped the fault. For a comparison, `moment` and `measure` read the same
-//! point in both runs. For the picture, `citation` finds the messages that a violation is about.
+//! `containment` says what stopped the fault. For a comparison, `moment` and `measure` read the
+//! same point in both runs. For the picture, `citation` finds the messages that a violation is
+//! about.
 
 mod assumption;
 mod citation;

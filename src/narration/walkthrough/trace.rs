@@ -1,8 +1,8 @@
 //! The trace of a run since a fault, with the queries that all `readers` use to find key events.
 //!
 //! A *record* is one event of the trace. Its `who` is the node or client at which it occurs. Its
-//! *topic* is what it is about, such as a request or an election. A *target* is a node that the fault
-//! was injected into, and a *peer* is any other node.
+//! *topic* is what it is about, such as a request or an election. A *target* is a node that the
+//! fault was injected into, and a *peer* is any other node.
 //!
 //! A *key event* is one step of the fault's walkthrough, such as "n2 wins term 3". A reader narrows
 //! the records down, finds one, and turns it into a key event:

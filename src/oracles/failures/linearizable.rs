@@ -243,7 +243,7 @@ fn describe_violation(
     value: Option<u64>,
     operation: RegisterOp,
 ) -> String {
-    let value = value.map_or_else(String::new, format_value);
+    let value = value.map_or_default(format_value);
     match violation {
         Violation::Unwritten => {
             let reader = request_name(operation);
@@ -305,7 +305,7 @@ fn describe_cycle(key: u64, cycle: &Cycle) -> String {
 /// Returns the name of an operation's request, such as `c1#2`.
 fn request_name(operation: RegisterOp) -> String {
     request_for_key(operation.request_id)
-        .map_or_else(String::new, |(client, serial)| format!("{client}#{serial}"))
+        .map_or_default(|(client, serial)| format!("{client}#{serial}"))
 }
 
 #[cfg(test)]

@@ -73,7 +73,7 @@ impl OpenWrites {
                 self.writes.insert((*key, call.key()), write);
             }
             EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
-                self.record_stored(record, stored)
+                self.record_stored(record, stored);
             }
             EventKind::Client(ClientReport::Returned { call, op, outcome }) => {
                 let write = self.writes.remove(&(op.key(), call.key()))?;

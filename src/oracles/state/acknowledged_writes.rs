@@ -85,7 +85,7 @@ impl AcknowledgedWrites {
                 self.observe_client(record, *report);
             }
             EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
-                self.observe_version(record, stored)
+                self.observe_version(record, stored);
             }
             EventKind::Missing(values) => {
                 let mut lost = Vec::new();

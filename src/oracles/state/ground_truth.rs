@@ -268,12 +268,6 @@ impl GroundTruth {
         self.settled_since.is_some_and(|since| now.since(since) < self.progress_bound)
     }
 
-    /// Returns whether a lack of progress at `now` counts as a violation. It does, except during
-    /// the first `Bounds::progress_within` after the cluster has settled.
-    pub fn is_due(&self, now: Instant) -> bool {
-        !self.is_recovering(now)
-    }
-
     /// Returns whether the cluster should have recovered by now. That is so once faults and process
     /// states have not changed for longer than `bound`, provided that no more nodes are faulty or
     /// stopped than the cluster must tolerate.
@@ -389,7 +383,7 @@ impl GroundTruth {
         match (&record.what, record.who) {
             (EventKind::Noted(event), Some(node)) => self.on_protocol_event(record, node, event),
             (EventKind::StateChanged(state), Some(node)) => {
-                self.on_process_state(record, node, *state)
+                self.on_process_state(record, node, *state);
             }
             (EventKind::Booted, Some(node)) => self.on_boot(node),
             (EventKind::Client(report), _) => self.on_client_report(record, report),

@@ -47,12 +47,8 @@ pub struct Log {
 
 impl Log {
     /// Returns the number of entries, which is also the last slot.
-    pub fn len(&self) -> u64 {
+    pub(crate) fn len(&self) -> u64 {
         self.entries.len() as u64
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
     }
 
     /// Returns the entry in `slot` (1-based).
@@ -188,13 +184,8 @@ pub struct LogTracker {
 
 impl LogTracker {
     /// Returns the length of the contiguous decided prefix, which is also its last slot.
-    pub fn len(&self) -> u64 {
+    pub(crate) fn len(&self) -> u64 {
         self.decided_prefix.len() as u64
-    }
-
-    /// Returns whether the contiguous decided prefix is empty.
-    pub fn is_empty(&self) -> bool {
-        self.decided_prefix.is_empty()
     }
 
     /// Returns the first decision for `slot`, or `None` unless it and all earlier slots are

@@ -116,8 +116,8 @@ impl OrderView<'_> {
         }
         columns.push(Column::new("decides", WIDTH));
 
-        // Older lesson files have other names for the orders to attack, so each column must know
-        // which of those orders the table shows.
+        // Stored lesson files may have other names for the orders to attack, so each column must
+        // know which of those orders the table shows.
         let plans = self.moment.node_numbers().flat_map(|node| self.row_plans(node)).flatten();
         let attacks: Vec<String> =
             plans.filter(|plan| *plan != Plan::Retreat).map(|plan| self.name(plan)).collect();

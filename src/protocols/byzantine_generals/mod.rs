@@ -55,8 +55,8 @@
 //! the lieutenants mistake them for earlier orders.
 //!
 //! A restarted lieutenant has missed messages, so it does not take part in any order that it learns
-//! of until a full set of rounds has elapsed. It has also forgotten which orders are finished, and a
-//! traitor may replay one. So it decides nothing until it receives an order from the commander
+//! of until a full set of rounds has elapsed. It has also forgotten which orders are finished, and
+//! a traitor may replay one. So it decides nothing until it receives an order from the commander
 //! directly, and then only that order and later ones.
 
 mod diagram;
@@ -333,6 +333,7 @@ struct LogLine {
 
 impl State {
     /// Returns the values that this lieutenant has received for an undecided order.
+    #[cfg(test)]
     pub fn hearing(&self, slot: u64) -> Option<&ReceivedOrders> {
         self.received_orders.get(&slot)
     }

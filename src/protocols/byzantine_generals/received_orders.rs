@@ -124,8 +124,8 @@ impl ReceivedOrders {
         majority(&self.values(path, viewpoint))
     }
 
-    /// Lists the values of which `majority_order` takes the majority: the one received on `path`, and
-    /// then one for each other lieutenant that was to relay it.
+    /// Lists the values of which `majority_order` takes the majority: the one received on `path`,
+    /// and then one for each other lieutenant that was to relay it.
     pub(super) fn values(&self, path: &Path, viewpoint: Viewpoint) -> Vec<Option<Order>> {
         let Viewpoint { me, nodes, depth } = viewpoint;
         let mut values = vec![self.oral_order(path)];

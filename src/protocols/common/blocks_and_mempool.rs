@@ -87,8 +87,8 @@ impl Pool {
             .collect()
     }
 
-    /// Like `next`, but also skips the requests that are too old for `store`. One of them would make
-    /// the whole block invalid, and `settle` removes them only from the front of the pool.
+    /// Like `next`, but also skips the requests that are too old for `store`. One of them would
+    /// make the whole block invalid, and `settle` removes them only from the front of the pool.
     pub(crate) fn next_unapplied(
         &self,
         store: &Store,

@@ -19,11 +19,6 @@ pub struct DeferredEvents {
 }
 
 impl DeferredEvents {
-    /// Holds back `event` until the disk write `write_id` is durable.
-    pub fn once(&mut self, write_id: WriteId, event: ProtocolEvent) {
-        self.defer(write_id, event);
-    }
-
     /// Holds back `event` until the disk write `write_id` is durable. Published as `once`.
     pub(crate) fn defer(&mut self, write_id: WriteId, event: ProtocolEvent) {
         self.waiting.push_back((write_id, event));
@@ -49,11 +44,6 @@ impl DeferredEvents {
                 out.note(event.clone());
             }
         }
-    }
-
-    /// Emits the events for all writes up to and including `write_id`.
-    pub fn say<P: Protocol>(&mut self, write_id: WriteId, out: &mut Outbox<P>) {
-        self.emit_durable(write_id, out);
     }
 
     /// Emits the events for all writes up to and including `write_id`. Published as `say`.

@@ -177,8 +177,8 @@ impl Outcomes {
         }
     }
 
-    /// Looks up a transaction's outcome, even if it is no longer recent. The transaction must not be
-    /// undecided on this node.
+    /// Looks up a transaction's outcome, even if it is no longer recent. The transaction must not
+    /// be undecided on this node.
     ///
     /// An old transaction without a commit record is presumed aborted. Either it did abort, or this
     /// node has never seen it and would now refuse to begin it or to vote YES.

@@ -70,7 +70,7 @@ impl<'a> Step<'a> {
         }
         match msg {
             Message::Rumours { updates, wants_reply } => {
-                self.on_rumours(from, &updates, wants_reply)
+                self.on_rumours(from, &updates, wants_reply);
             }
             Message::Ask => self.on_pull(from),
             Message::Feedback { heard: feedback } => self.on_feedback(&feedback),

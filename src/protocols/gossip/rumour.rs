@@ -95,12 +95,8 @@ impl Step<'_> {
     /// adds nothing if any recipient found the rumour new.
     fn end_period(&mut self, rumour: ActiveRumour) -> Option<ActiveRumour> {
         let spec = &self.gossip.spec;
-        let ActiveRumour {
-            key,
-            redundant_sends: mut redundant_sends,
-            useful: was_new,
-            useless: was_redundant,
-        } = rumour;
+        let ActiveRumour { key, mut redundant_sends, useful: was_new, useless: was_redundant } =
+            rumour;
         let mut loses_interest = false;
         if was_new {
             if spec.reset {

@@ -28,8 +28,6 @@
 //! liveness probes, connection limits, message queues, autoscaling, leases, replication and
 //! updates.
 //!
-//! Released names say "part" for a service, "copy" for an instance and "need" for a dependency.
-//!
 //! Non-goals: request payloads.
 
 mod coldness;
@@ -197,7 +195,7 @@ pub enum Timer {
     /// An instance of a dependency has missed too many health reports.
     Silence {
         /// Index of the dependency in the calling service's `needs` list.
-        need: usize,
+        dependency: usize,
         /// The address of the instance whose health reports are overdue.
         instance: Address,
     },

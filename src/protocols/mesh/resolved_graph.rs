@@ -3,8 +3,8 @@
 //! Services that generate requests are external and run as clients. The instances of all other
 //! services are nodes, numbered in file order.
 //!
-//! A service is identified by its index in `ServiceGraph::services`, and a dependency by its index in
-//! the calling service's `dependencies` list.
+//! A service is identified by its index in `ServiceGraph::services`, and a dependency by its index
+//! in the calling service's `dependencies` list.
 //!
 //! For example, `users` (a traffic source), `web` (two instances) and `db` become client 1, nodes 1
 //! and 2, and node 3.
@@ -23,8 +23,8 @@ use crate::sim::{Address, Op, Span};
 #[derive(Clone, Debug)]
 pub struct ResolvedService {
     pub name: String,
-    /// The service's configuration. If the service is autoscaled, its instance count (`replicas`) is
-    /// set to the autoscaler's maximum.
+    /// The service's configuration. If the service is autoscaled, its instance count (`replicas`)
+    /// is set to the autoscaler's maximum.
     pub spec: ServiceSpec,
     /// The node number of the service's first instance, or its client number if it is a traffic
     /// source.
@@ -50,13 +50,13 @@ pub struct ResolvedService {
 
 impl ResolvedService {
     /// Returns whether this is an external traffic source.
-    pub fn is_outside(&self) -> bool {
+    pub fn is_traffic_source(&self) -> bool {
         self.spec.is_traffic_source()
     }
 
     /// Iterates over the addresses of the service's instances.
     pub fn instances(&self) -> impl Iterator<Item = Address> + use<> {
-        let is_client = self.is_outside();
+        let is_client = self.is_traffic_source();
         // One client models all the users of a traffic source.
         let count = if is_client { 1 } else { self.spec.replicas };
         let to_address = if is_client { Address::Client } else { Address::Node };
@@ -94,7 +94,7 @@ impl ResolvedService {
     }
 
     /// Returns the number of calls that a request of type `kind` makes to a dependency.
-    pub fn times(&self, dependency: usize, kind: Kind) -> Times {
+    pub fn calls_per_request(&self, dependency: usize, kind: Kind) -> Times {
         if let Some(overrides) = self.overrides_for(kind)
             && let Some(times) = overrides.per_request.get(self.dependency_name(dependency))
         {
@@ -366,7 +366,7 @@ fn calls_via_dependencies(service: &ResolvedService, kind: Kind, calls_to_target
     let calls_via = |dependency: usize| calls_to_target[service.dependencies[dependency]];
     let calls_of_steps = service.call_order.iter().map(|&dependency| {
         let via_fallback = service.fallback(dependency).map_or(0.0, calls_via);
-        service.times(dependency, kind).mean() * (calls_via(dependency) + via_fallback)
+        service.calls_per_request(dependency, kind).mean() * (calls_via(dependency) + via_fallback)
     });
     calls_of_steps.sum()
 }

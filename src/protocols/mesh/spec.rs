@@ -86,8 +86,8 @@ pub struct ServiceSpec {
     /// How callers select among the instances.
     #[serde(skip_serializing_if = "is_default")]
     pub balancer: Balancer,
-    /// The order in which a request calls the dependencies, if it is not the order of `depends_on`. A
-    /// dependency may appear more than once.
+    /// The order in which a request calls the dependencies, if it is not the order of `depends_on`.
+    /// A dependency may appear more than once.
     #[serde(skip_serializing_if = "is_default")]
     pub call_order: Vec<String>,
     /// The liveness probe. An instance that fails it is restarted.

@@ -1,7 +1,8 @@
 //! Cassandra's guard against an observer's own pause (`FailureDetector.interpret`).
 //!
-//! After a long GC pause, every peer seems to have been silent. The observer notices that it has not
-//! evaluated φ for a while, and suspects no further peer until their heartbeats can have arrived.
+//! After a long GC pause, every peer seems to have been silent. The observer notices that it has
+//! not evaluated φ for a while, and suspects no further peer until their heartbeats can have
+//! arrived.
 //!
 //! An *observer* is a node that monitors its peers, and φ is its level of suspicion of one of them.
 

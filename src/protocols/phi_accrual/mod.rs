@@ -49,8 +49,8 @@
 //! | The observer pauses | no rule | no rule | after more than 5 s, no new suspicion for 5 s |
 //!
 //! So one outage makes `Normal` slow to detect the next crash, but not the other two. The originals
-//! ignore a peer until its first heartbeat, and leave that case to the cluster's membership protocol.
-//! Here, every detector counts the silence from the observer's boot.
+//! ignore a peer until its first heartbeat, and leave that case to the cluster's membership
+//! protocol. Here, every detector counts the silence from the observer's boot.
 //!
 //! # Guarantees
 //!
@@ -467,9 +467,9 @@ impl Protocol for PhiAccrual {
         vec![("monotonic_clock", &mut self.spec.monotonic_clock)]
     }
 
-    /// Forges a heartbeat. `LieKind::Denial` changes the boot ID (`incarnation`), so that the receiver
-    /// assumes a restart. `LieKind::Value` raises the sequence number, so that later genuine
-    /// heartbeats are discarded as stale.
+    /// Forges a heartbeat. `LieKind::Denial` changes the boot ID (`incarnation`), so that the
+    /// receiver assumes a restart. `LieKind::Value` raises the sequence number, so that later
+    /// genuine heartbeats are discarded as stale.
     fn forge(
         &self,
         _: &State,

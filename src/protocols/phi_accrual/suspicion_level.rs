@@ -5,8 +5,8 @@
 //!
 //! φ is −log₁₀ of the probability that a live peer stays silent for as long as this one has. A
 //! `Judge` computes it from the silence and a `Window` of recent heartbeat intervals: `exact` as a
-//! float, `level` in thousandths, and `suspects` as a comparison with the threshold. `effective_timeout` is
-//! the inverse: the silence at which φ reaches the threshold.
+//! float, `level` in thousandths, and `suspects` as a comparison with the threshold.
+//! `effective_timeout` is the inverse: the silence at which φ reaches the threshold.
 
 use std::fmt;
 
@@ -23,8 +23,6 @@ impl Level {
     /// The maximum suspicion level, φ = 1,000. Beyond it, the probability that φ stands for (10^-φ)
     /// is too small to represent.
     pub const HIGHEST: Level = Level(1_000_000);
-    /// The lowest suspicion level that may be set as the threshold: φ = 0.001.
-    pub const LOWEST: Level = Level(1);
 
     /// Creates a level from thousandths, capped at [`Level::HIGHEST`].
     pub const fn thousandths(n: u32) -> Level {

@@ -50,10 +50,10 @@
 //! # Asynchronous replication
 //!
 //! Waiting for a majority costs a round trip per write, so many systems acknowledge first and
-//! replicate afterwards (`synchronous_replication` off). The newest writes are then on one disk only, and a
-//! failover loses them although they were acknowledged. Waiting for one backup (`semi_sync`) lets
-//! them survive the loss of the primary, provided that the next primary's catch-up includes that
-//! backup. This wait has no timeout.
+//! replicate afterwards (`synchronous_replication` off). The newest writes are then on one disk
+//! only, and a failover loses them although they were acknowledged. Waiting for one backup
+//! (`semi_sync`) lets them survive the loss of the primary, provided that the next primary's
+//! catch-up includes that backup. This wait has no timeout.
 //!
 //! # Reads
 //!

@@ -292,6 +292,7 @@ pub struct State {
 
 impl State {
     /// Returns the replica's local storage.
+    #[cfg(test)]
     pub fn store(&self) -> &ReplicaStore {
         &self.store
     }

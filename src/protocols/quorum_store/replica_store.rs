@@ -58,12 +58,8 @@ impl ReplicaStore {
     }
 
     /// Returns the number of keys.
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.values.len()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.values.is_empty()
     }
 
     /// Returns the version assigned to a request's write, if known.

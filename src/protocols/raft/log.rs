@@ -52,7 +52,7 @@ impl Entries {
         Entries { entries: Some(Arc::new([entry])), configurations: None }
     }
 
-    /// The crate's own name for [`Entries::configuration`], whose released name cannot change.
+    /// Creates a batch of one entry that changes the membership.
     pub(super) fn configuration(index: u64, term: u64, members: Members) -> Entries {
         let configurations: Arc<[_]> = Arc::new([(index, members)]);
         Entries { configurations: Some(configurations), ..Entries::one(Entry::no_op(term)) }
@@ -149,7 +149,7 @@ impl Log {
         }
     }
 
-    /// The crate's own name for [`Log::latest_configuration`], whose released name cannot change.
+    /// Returns the newest membership configuration in the log, with its index.
     pub(super) fn latest_configuration(&self) -> Option<(u64, Members)> {
         self.configurations.last().copied()
     }

@@ -63,7 +63,8 @@ impl Step<'_> {
         self.raft.members(self.state)
     }
 
-    /// Returns whether the node counts only itself as a member, because it did not wait to be added.
+    /// Returns whether the node counts only itself as a member, because it did not wait to be
+    /// added.
     pub(super) fn is_own_cluster(&self) -> bool {
         let spec = &self.raft.spec;
         !spec.waits_to_join

@@ -82,8 +82,8 @@ pub struct Message {
 }
 
 // Trace and display metadata for each kind of message. `fields` names the numbers that
-// `Message::detail` returns: `for` is the member that started the probe, and `updates` is the number
-// of membership updates.
+// `Message::detail` returns: `for` is the member that started the probe, and `updates` is the
+// number of membership updates.
 
 pub static PING: MessageKind =
     MessageKind {

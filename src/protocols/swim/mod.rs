@@ -49,7 +49,8 @@
 //! here, so a restarted or wrongly evicted member can refute its death with a higher incarnation.
 //! Dead members are pinged occasionally so that they learn of their status (`reconnect`). A member
 //! repeats its refutation if a peer turns out to have missed it, and a restarted member is told of
-//! earlier failures. That takes the place of the exchange of full state in the `memberlist` library.
+//! earlier failures. That takes the place of the exchange of full state in the `memberlist`
+//! library.
 //!
 //! # Dissemination
 //!

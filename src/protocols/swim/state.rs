@@ -2,8 +2,8 @@
 //!
 //! In each protocol *period*, a member *probes* (pings) one peer. A peer that does not respond is
 //! suspected, and later declared dead. It can refute either by raising its *incarnation* number.
-//! `State::members` is the view itself. `suspects`, `dead` and the gossip queue (`gossip_queue`) are
-//! indexes into it.
+//! `State::members` is the view itself. `suspects`, `dead` and the gossip queue (`gossip_queue`)
+//! are indexes into it.
 
 use std::sync::Arc;
 

@@ -140,6 +140,7 @@ impl ClientOutbox {
 
     /// Removes and returns the collected effects, in order, for callers that step a client without
     /// the simulator.
+    #[cfg(test)]
     pub fn drain(&mut self) -> std::vec::Drain<'_, ClientEffect> {
         self.effects.drain(..)
     }

@@ -71,14 +71,14 @@ pub enum NodeSelector {
     /// Every client.
     Clients,
     /// All nodes in a failure domain.
-    Domain(Domain, Of),
+    Domain(Domain, DomainSelector),
     /// All nodes outside a failure domain.
-    Outside(Domain, Of),
+    Outside(Domain, DomainSelector),
 }
 
 /// Identifies a failure domain, by name or by a member.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Of {
+pub enum DomainSelector {
     /// The failure domain with this name, such as `a` for a zone.
     Name(String),
     /// The failure domains that contain these nodes.

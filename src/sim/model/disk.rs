@@ -112,11 +112,6 @@ impl<P: Protocol> Disk<P> {
         WriteId(self.synced.0 + self.pending.len() as u64)
     }
 
-    /// Returns whether all writes are acknowledged.
-    pub fn is_synced(&self) -> bool {
-        self.pending.is_empty()
-    }
-
     pub(crate) fn kept_up_to(&self) -> Option<WriteId> {
         self.kept_up_to
     }

@@ -60,8 +60,8 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     ///
     /// For services, a slowdown fault lengthens only the processing of requests, and the node still
     /// accepts every event at once. A timeout is attributed to all services that the awaited
-    /// response depends on. The methods `is_service_time`, `awaited_node` and `may_depend_on` are called only for
-    /// services.
+    /// response depends on. The methods `is_service_time`, `awaited_node` and `may_depend_on` are
+    /// called only for services.
     const SERVICES: bool = false;
 
     /// Whether the protocol implements `values_in_memory` and `values_on_disk`. The simulator then

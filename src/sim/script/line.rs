@@ -6,7 +6,7 @@ use crate::sim::{FaultId, Input, Instant};
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ScriptLine {
     /// The index of the line. Sentences that the user types are numbered after those of the script.
-    pub line: usize,
+    pub index: usize,
     /// The fault that the line injects, if any. Reruns leave out only such lines.
     pub fault: Option<FaultId>,
     pub sentence: Sentence,
@@ -16,8 +16,8 @@ impl ScriptLine {
     /// Converts the line to an input for time `at`.
     pub(crate) fn into_input(self, at: Instant) -> Input {
         match self.sentence {
-            // A line stops the clock, so that no timer fires by itself. A heal at a given time needs
-            // no stopped clock, so it can be an ordinary input.
+            // A line stops the clock, so that no timer fires by itself. A heal at a given time
+            // needs no stopped clock, so it can be an ordinary input.
             Sentence::Heal(fault) if at > Instant::ZERO => Input::Heal(fault),
             _ => Input::Script(self),
         }

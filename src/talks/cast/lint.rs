@@ -13,7 +13,7 @@ use std::fmt;
 use itertools::Itertools;
 
 use super::names::explained;
-use super::{CastPlayer, CastSlide, RenderedSlide};
+use super::{CastPlayer, CastSlide, RenderedCast};
 use crate::lessons::course::markup::{self, Phrase};
 use crate::lessons::course::picture::{Picture, Scene};
 use crate::lessons::course::{doubtful, untrue};
@@ -60,11 +60,11 @@ impl CastPlayer {
     pub fn lint(
         &self,
         stop: TalkPosition,
-        shown: &RenderedSlide,
+        shown: &RenderedCast,
         screen: &str,
     ) -> Vec<RehearsalProblem> {
-        let slide = &self.slides[stop.step_index];
-        if stop.is_step_start() {
+        let slide = &self.slides[stop.slide];
+        if stop.is_slide_start() {
             return check_question(slide, shown, screen);
         }
         let mut problems = check_result(slide, shown);
@@ -77,7 +77,7 @@ impl CastPlayer {
 }
 
 /// Checks a slide while its poll is open.
-fn check_question(slide: &CastSlide, shown: &RenderedSlide, screen: &str) -> Vec<RehearsalProblem> {
+fn check_question(slide: &CastSlide, shown: &RenderedCast, screen: &str) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     if let Some(question) = &shown.question
         && let Some(problem) = untrue(question, shown.picture(), &[])
@@ -113,7 +113,7 @@ fn normalize_words(text: &str) -> String {
 }
 
 /// Checks the caption and the answers against the picture at the end of a slide.
-fn check_result(slide: &CastSlide, shown: &RenderedSlide) -> Vec<RehearsalProblem> {
+fn check_result(slide: &CastSlide, shown: &RenderedCast) -> Vec<RehearsalProblem> {
     let picture = shown.picture();
     let mut problems = Vec::new();
     if let Some(problem) = untrue(&shown.caption, picture, &[]) {
@@ -167,7 +167,7 @@ fn check_caption_limits(caption: &Phrase) -> Vec<RehearsalProblem> {
     problems
 }
 
-impl RenderedSlide {
+impl RenderedCast {
     /// Explains why a pointer's target was not marked on the screen.
     pub fn unmarked(&self, target: &str) -> RehearsalProblem {
         let text = format!("it points at `{target}`, which is not on the screen");

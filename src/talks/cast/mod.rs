@@ -16,7 +16,7 @@ use super::{Answer, Figure, Talk, TalkPosition};
 use crate::incidents::{self, Incident};
 use crate::lab::{Scenario, Session};
 use crate::lessons::LessonProgress;
-use crate::lessons::course::CourseLesson;
+use crate::lessons::course::Lesson;
 use crate::lessons::course::format::{Member, View};
 use crate::lessons::course::markup::Phrase;
 use crate::lessons::course::picture::Picture;
@@ -54,8 +54,8 @@ impl CastFigure {
 #[derive(Clone, Debug)]
 pub(crate) enum CastSource {
     /// The slides of a talk file, as a lesson.
-    Slides(Arc<CourseLesson>),
-    Lesson(Arc<CourseLesson>),
+    Slides(Arc<Lesson>),
+    Lesson(Arc<Lesson>),
     Script {
         scenario: Box<Scenario>,
         seed: u64,
@@ -132,7 +132,7 @@ pub(crate) enum ChainStage {
 
 /// What the audience sees at one stop.
 #[derive(Clone, Debug)]
-pub(crate) struct RenderedSlide {
+pub(crate) struct RenderedCast {
     /// Whether the slide shows a fault or a failure, which sets the style of its headline.
     pub stage: Option<ChainStage>,
     /// The title of the scenario, if the previous slide showed another run.
@@ -152,13 +152,13 @@ pub(crate) struct RenderedSlide {
     pub runs: Vec<(String, Session)>,
 }
 
-impl RenderedSlide {
+impl RenderedCast {
     /// Returns the last frame, which stays on screen during the pause.
     pub fn picture(&self) -> &Picture {
         &self.frames[self.frames.len() - 1]
     }
 
-    fn with_texts(mut self, headline: &str, caption: &str) -> RenderedSlide {
+    fn with_texts(mut self, headline: &str, caption: &str) -> RenderedCast {
         headline.clone_into(&mut self.headline);
         self.caption = Phrase::of(caption, self.picture());
         self
@@ -166,7 +166,7 @@ impl RenderedSlide {
 }
 
 impl CastPlayer {
-    pub fn course_lesson(&self) -> Option<&CourseLesson> {
+    pub fn lesson(&self) -> Option<&Lesson> {
         let Source::Lesson(player) = &self.source else { return None };
         Some(&player.lesson)
     }
@@ -177,7 +177,7 @@ impl CastPlayer {
         let Source::Lesson(player) = &mut self.source else { return true };
         let mut ahead = player.clone();
         ahead.meter = meter.clone();
-        ahead.solved_turn(self.slides[stop.step_index].figure.index);
+        ahead.solved_turn(self.slides[stop.slide].figure.index);
         if !meter.commit() {
             return false;
         }
@@ -190,13 +190,13 @@ impl CastPlayer {
 
     /// Returns what the audience sees at a stop. Plays the talk up to it, unless that is already
     /// done.
-    pub fn show(&mut self, stop: TalkPosition) -> RenderedSlide {
-        let slide = &self.slides[stop.step_index];
+    pub fn show(&mut self, stop: TalkPosition) -> RenderedCast {
+        let slide = &self.slides[stop.slide];
         match &mut self.source {
             Source::Lesson(player) => show_lesson_slide(player, &self.slides, stop),
             Source::Script(run, segments) => {
                 let (frames, session) = run.frames(&segments[slide.figure.index]);
-                RenderedSlide {
+                RenderedCast {
                     stage: slide.figure.stage,
                     new_run: None,
                     stays_for_question: false,
@@ -219,7 +219,7 @@ impl CastPlayer {
         if !self.is_authored {
             return String::new();
         }
-        let shown = self.show(TalkPosition::step_start(index));
+        let shown = self.show(TalkPosition::slide_start(index));
         let picture = shown.picture();
         let context = &self.slides[index].figure.context;
         if !context.is_empty() {
@@ -247,7 +247,7 @@ enum Backdrop<'a> {
 
 impl<'a> Backdrop<'a> {
     /// Chooses for the slide at `index`, which has been played up to its question as `shown`.
-    fn choose(slides: &'a [CastSlide], index: usize, shown: &RenderedSlide) -> Backdrop<'a> {
+    fn choose(slides: &'a [CastSlide], index: usize, shown: &RenderedCast) -> Backdrop<'a> {
         let Some(previous) = slides[..index].last() else { return Backdrop::Context };
         // A slide about another run cannot lead up to the question.
         if shown.new_run.is_some() {
@@ -273,19 +273,19 @@ fn show_lesson_slide(
     player: &mut Player,
     slides: &[CastSlide],
     stop: TalkPosition,
-) -> RenderedSlide {
-    let slide = &slides[stop.step_index];
+) -> RenderedCast {
+    let slide = &slides[stop.slide];
     let shown = play_beat(player, slides, stop);
-    let is_asking = stop.is_step_start();
+    let is_asking = stop.is_slide_start();
     if !is_asking {
         return shown;
     }
 
-    match Backdrop::choose(slides, stop.step_index, &shown) {
+    match Backdrop::choose(slides, stop.slide, &shown) {
         Backdrop::PreviousSlide => {
             let previous =
-                show_lesson_slide(player, slides, TalkPosition::step_end(stop.step_index - 1));
-            RenderedSlide {
+                show_lesson_slide(player, slides, TalkPosition::slide_end(stop.slide - 1));
+            RenderedCast {
                 new_run: None,
                 question: shown.question,
                 frames: vec![previous.picture().clone()],
@@ -305,22 +305,21 @@ fn show_lesson_slide(
 }
 
 /// Plays a slide's beat, and combines the pictures with the slide's own texts.
-fn play_beat(player: &mut Player, slides: &[CastSlide], stop: TalkPosition) -> RenderedSlide {
-    let slide = &slides[stop.step_index];
+fn play_beat(player: &mut Player, slides: &[CastSlide], stop: TalkPosition) -> RenderedCast {
+    let slide = &slides[stop.slide];
     let lesson = Arc::clone(&player.lesson);
     // A turn is a played beat. Its `subject` is the picture that the beat's question is about.
     let turn = player.solved_turn(slide.figure.index);
     let question_picture = &turn.subject;
-    let is_asking = stop.is_step_start();
+    let is_asking = stop.is_slide_start();
     let session = turn.session(is_asking).clone();
 
-    let is_new_run = slides[..stop.step_index]
-        .last()
-        .is_some_and(|previous| changes_run(&lesson, previous, slide));
+    let is_new_run =
+        slides[..stop.slide].last().is_some_and(|previous| changes_run(&lesson, previous, slide));
     let stays_for_question = slides
-        .get(stop.step_index + 1)
+        .get(stop.slide + 1)
         .is_some_and(|next| next.figure.question.is_some() && !changes_run(&lesson, slide, next));
-    RenderedSlide {
+    RenderedCast {
         stage: slide.figure.stage,
         new_run: is_new_run.then(|| run_title(turn.picture(), &session)),
         stays_for_question,
@@ -339,7 +338,7 @@ fn play_beat(player: &mut Player, slides: &[CastSlide], stop: TalkPosition) -> R
 }
 
 /// Returns whether a run begins after the slide `from`, up to and including the slide `to`.
-fn changes_run(lesson: &CourseLesson, from: &CastSlide, to: &CastSlide) -> bool {
+fn changes_run(lesson: &Lesson, from: &CastSlide, to: &CastSlide) -> bool {
     let mut beats = lesson.beats().take(to.figure.index + 1).skip(from.figure.index + 1);
     beats.any(|(place, _)| lesson.starts_run(place))
 }

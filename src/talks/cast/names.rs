@@ -12,7 +12,7 @@ use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::course::format::Place;
 use crate::lessons::course::markup::Phrase;
 use crate::lessons::course::usage::Usage;
-use crate::lessons::course::{CourseLesson, unfounded};
+use crate::lessons::course::{Lesson, unfounded};
 use crate::talks::TalkPosition;
 
 /// Formats a problem as one sentence: what is wrong, and what was expected.
@@ -25,7 +25,7 @@ impl CastPlayer {
     /// Describes the problems that `find` reports, each after the name of its slide. A `Usage`
     /// knows which names of the talk's lesson its runs ever show.
     pub fn usage_problems(&self, find: fn(&Usage) -> Vec<Problem>) -> Vec<String> {
-        let Some(lesson) = self.course_lesson() else { return Vec::new() };
+        let Some(lesson) = self.lesson() else { return Vec::new() };
         let problems = find(&Usage::of(Arc::new(lesson.clone())));
         problems
             .into_iter()
@@ -37,7 +37,7 @@ impl CastPlayer {
     }
 
     /// Returns the first slide at or after the place in the lesson that a problem's path names.
-    fn slide_of(&self, problem: &Problem, lesson: &CourseLesson) -> Option<&CastSlide> {
+    fn slide_of(&self, problem: &Problem, lesson: &Lesson) -> Option<&CastSlide> {
         let wanted = match problem.path[..] {
             [Field("steps"), Item(step), Field("beats"), Item(beat), ..] => Place { step, beat },
             [Field("steps"), Item(step), ..] => Place { step, beat: 0 },
@@ -55,7 +55,7 @@ impl CastPlayer {
             if self.slides[index].figure.answers.is_empty() {
                 continue;
             }
-            let shown = self.show(TalkPosition::step_end(index));
+            let shown = self.show(TalkPosition::slide_end(index));
             let picture = shown.picture();
             let slide = &self.slides[index];
             for answer in &slide.figure.answers {

@@ -1,5 +1,6 @@
 //! Reads talk files of either version into a `Talk`.
 
+pub(crate) mod former_headlines;
 mod version_1;
 mod version_2;
 

@@ -126,7 +126,7 @@ impl File {
 impl FileRun {
     fn into_run(mut self) -> Result<Run, Problem> {
         let path = [Field("scenario"), Item(0)];
-        self.scenario.put_in_place(&path)?;
+        self.scenario.resolve(&path)?;
         // A file writes the scenario's fields directly inside `Inline(…)`, so omit `Item(0)`.
         self.scenario.scenario().check().map_err(|problem| problem.under(&path[..1]))?;
 

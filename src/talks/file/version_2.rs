@@ -1,8 +1,9 @@
 //! Reads a talk file of version 2. `docs/writing-talks.md` describes the format for authors.
 //!
 //! Each of its slides has a cast, which the lesson player simulates and draws. So the file also
-//! becomes a lesson, with one *beat* (a sentence or a question) for each slide. A slide that changes
-//! the run or its picture begins a new lesson *step*, and any other slide joins the previous one.
+//! becomes a lesson, with one *beat* (a sentence or a question) for each slide. A slide that
+//! changes the run or its picture begins a new lesson *step*, and any other slide joins the
+//! previous one.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::validate::require;
 use crate::lab::{Problem, Report, read_ron};
 use crate::lessons::course::format::{Beat, Choice, Member, Step, Variant, View, first_seed};
-use crate::lessons::course::{CourseLesson, markup};
+use crate::lessons::course::{Lesson, markup};
 use crate::lessons::format::ScenarioRef;
 use crate::sim::Span;
 use crate::talks::cast::{CastFigure, CastSource};
@@ -108,8 +109,8 @@ pub(super) fn read(name: &str, text: &str) -> Result<Talk, Report> {
     Ok(talk)
 }
 
-/// Fills in the `{values}` in the plain captions and questions. A placeholder gets its value from the
-/// slide's picture, which notes and handouts do not have.
+/// Fills in the `{values}` in the plain captions and questions. A placeholder gets its value from
+/// the slide's picture, which notes and handouts do not have.
 fn fill_placeholders(talk: &mut Talk) {
     let Some(mut player) = talk.cast_player() else { return };
     for (index, slide) in talk.slides.iter_mut().enumerate() {
@@ -117,7 +118,7 @@ fn fill_placeholders(talk: &mut Talk) {
             continue;
         }
 
-        let shown = player.show(TalkPosition::step_end(index));
+        let shown = player.show(TalkPosition::slide_end(index));
         slide.caption = shown.caption.plain();
         if let Some(poll) = &mut slide.poll
             && let Some(question) = shown.question
@@ -133,7 +134,7 @@ impl File {
         let expected = format!("{VERSION}, or no `version` for a talk with `runs` and `steps`");
         require(self.version == VERSION, &[Field("version")], message, expected)?;
 
-        self.scenario.put_in_place(&[Field("scenario"), Item(0)])?;
+        self.scenario.resolve(&[Field("scenario"), Item(0)])?;
         self.scenario.scenario().check().map_err(|problem| problem.under(&[Field("scenario")]))?;
 
         let mut steps: Vec<Step> = Vec::new();
@@ -166,8 +167,8 @@ impl File {
         Ok(Talk { casts: Some(CastSource::Slides(Arc::new(lesson))), ..talk })
     }
 
-    fn to_lesson(&self, steps: Vec<Step>) -> CourseLesson {
-        CourseLesson {
+    fn to_lesson(&self, steps: Vec<Step>) -> Lesson {
+        Lesson {
             version: LESSON_VERSION,
             title: self.title.clone(),
             question: None,
@@ -274,7 +275,7 @@ fn without_markup(poll: &Question) -> Question {
 }
 
 /// Translates a problem's path from the generated lesson to the slides of the file.
-pub(in crate::talks) fn at_slide(mut problem: Problem, lesson: &CourseLesson) -> Problem {
+pub(in crate::talks) fn at_slide(mut problem: Problem, lesson: &Lesson) -> Problem {
     let (slide, subpath) = match &problem.path[..] {
         [Field("steps"), Item(step), Field("beats"), Item(beat), subpath @ ..] => {
             (first_slide_of(lesson, *step) + beat, subpath)
@@ -287,6 +288,6 @@ pub(in crate::talks) fn at_slide(mut problem: Problem, lesson: &CourseLesson) ->
     problem
 }
 
-fn first_slide_of(lesson: &CourseLesson, step_index: usize) -> usize {
+fn first_slide_of(lesson: &Lesson, step_index: usize) -> usize {
     lesson.steps[..step_index].iter().map(|step| step.beats.len()).sum()
 }

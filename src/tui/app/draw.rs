@@ -25,7 +25,7 @@ use super::prompts::draw_prompt;
 use super::small_window::Notice;
 use super::state::{Overlay, State};
 use crate::english;
-use crate::talks::cast::RenderedSlide;
+use crate::talks::cast::RenderedCast;
 use crate::talks::homework_grading;
 use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, choose_overview};
@@ -341,6 +341,7 @@ fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
 }
 
 /// Returns the key hints that the footer has room for, as (keys, label).
+#[cfg(test)]
 pub fn footer(state: &State) -> Vec<(String, &'static str)> {
     let context = state.context();
     let mut offers = page_offers(state, &context);
@@ -384,7 +385,8 @@ fn page_footer(context: &Context<'_>, offers: &[Offer]) -> Footer {
     Footer::new(context, context.key_hints(needed), context.key_hints(optional))
 }
 
-/// Returns text for screen readers: the current toast, or the main statement of the screen in front.
+/// Returns text for screen readers: the current toast, or the main statement of the screen in
+/// front.
 pub fn aloud(state: &State) -> String {
     let context = state.context();
     let text = match context.front {
@@ -416,7 +418,7 @@ fn describe_keys(context: &Context<'_>) -> String {
     descriptions.concat()
 }
 
-fn describe_slide(slide: &RenderedSlide) -> String {
+fn describe_slide(slide: &RenderedCast) -> String {
     let mut parts = vec![slide.caption.plain()];
     if let Some(question) = &slide.question {
         parts.push(question.plain());

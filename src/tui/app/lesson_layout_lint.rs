@@ -12,20 +12,20 @@ use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report, Session};
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::lint::visit_pages::visit_all_pages;
-use crate::lessons::{Lesson, LessonFile, Tutor, read_lesson};
+use crate::lessons::{Exercise, LessonFile, Tutor, read_lesson};
 use crate::tui::app::state::State;
 use crate::tui::course;
 use crate::tui::exercise::screen;
 use crate::tui::exercise::screen::Fit;
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::screen_context::startup_options::{Options, Start};
 use crate::tui::views::view_inputs::Drawn;
 
 const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 
-/// Draws every page of a lesson file, and warns of what does not fit. These are never errors, because
-/// the layout may change with any release. An invalid file has none.
+/// Draws every page of a lesson file, and warns of what does not fit. These are never errors,
+/// because the layout may change with any release. An invalid file has none.
 pub fn layout_warnings(name: &str, text: &str) -> Vec<Report> {
     let mut state = State::new(Start::Home, Options::default());
     let problems = match read_lesson(name, text) {
@@ -41,7 +41,7 @@ pub fn layout_warnings(name: &str, text: &str) -> Vec<Report> {
 }
 
 /// Draws every page of an exercise, and returns the first problem of each step.
-fn check_exercise(state: &mut State, name: &str, lesson: &Lesson) -> Vec<Problem> {
+fn check_exercise(state: &mut State, name: &str, lesson: &Exercise) -> Vec<Problem> {
     let mut problems: Vec<Problem> = Vec::new();
     visit_all_pages(lesson, &mut |tutor, session| {
         open_page(state, name, tutor, session);
@@ -57,7 +57,7 @@ fn check_exercise(state: &mut State, name: &str, lesson: &Lesson) -> Vec<Problem
 /// Makes the tutor's current page the open screen, with `session` as its run.
 fn open_page(state: &mut State, name: &str, tutor: &Tutor, session: &Session) {
     let mut lab = Lab::new(session.clone(), name.to_owned());
-    lab.exercise = Some(Box::new(LessonController::new(name.to_owned(), tutor.clone())));
+    lab.exercise = Some(Box::new(ExerciseController::new(name.to_owned(), tutor.clone())));
     lab.reset_view();
     state.open_run(lab);
 }

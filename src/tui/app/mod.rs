@@ -8,7 +8,7 @@
 //! `Context::size`. `recording` plays a run or a talk without a terminal, for `faultlab render` and
 //! handouts.
 //!
-//! The event loop calls `input` for each event, `tick` to let time pass, and `ends` to learn
+//! The event loop calls `input` for each event, `tick` to let time pass, and `should_exit` to learn
 //! whether to exit. `keys` turns a key into a `Command`. `perform` offers that to the overlay or
 //! screen in front, and otherwise runs its definition from `commands`.
 //!
@@ -45,7 +45,7 @@ use super::boards::Board;
 use super::input::Event;
 use super::input::command::Command;
 use super::lab::Lab;
-use super::lab::lesson_controller::LessonController;
+use super::lab::exercise_controller::ExerciseController;
 use super::screen_context::builtin_content;
 use super::screen_context::screen::{Request, Screen};
 use crate::tui::incident;
@@ -58,9 +58,9 @@ use crate::lab::Replay;
 pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
     match event.into() {
         Event::Key(key) => {
-            // If the previous key asked to quit, `ends` may open a confirmation prompt. Call it
-            // before handling this key, so that this key answers the prompt.
-            ends(state);
+            // If the previous key asked to quit, `should_exit` may open a confirmation prompt. Call
+            // it before handling this key, so that this key answers the prompt.
+            should_exit(state);
             keys::handle(state, key);
             controllers::drive_lesson::save_if_solved(state);
             controllers::help_text::cache_layout(state);
@@ -113,7 +113,7 @@ fn offer_to_front(state: &mut State, command: Command) -> bool {
         (_, Front::Screen(_)) => offer_to_screen(state, command),
         (_, Front::Explanation(_)) => controllers::open_explanation::perform(state, command),
         (_, Front::Manual(_)) => controllers::manual::perform(state, command),
-        // An exercise or an older talk may show an incident too.
+        // An exercise or a slide may show an incident too.
         (_, Front::Incident(_) | Front::Exercise(..) | Front::Slide(..) | Front::Lab(_)) => {
             offer_to_incident(state, command)
         }
@@ -222,8 +222,8 @@ fn offer_to_share_dialog(state: &mut State, command: Command) -> bool {
 
 /// Returns whether the program should exit. If quitting would discard an unsaved run, asks for
 /// confirmation first and returns `false`.
-pub fn ends(state: &mut State) -> bool {
-    if !state.quit || state.at_once {
+pub fn should_exit(state: &mut State) -> bool {
+    if !state.quit || state.skips_confirmation {
         return state.quit;
     }
     let needs_confirmation =
@@ -320,10 +320,10 @@ fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() ->
     }
 
     let was_exercise_running =
-        lab.controlling_exercise().is_some_and(LessonController::lets_time_run);
+        lab.controlling_exercise().is_some_and(ExerciseController::lets_time_run);
     lab.tick(real_us, out_of_time);
     let is_exercise_running =
-        lab.controlling_exercise().is_some_and(LessonController::lets_time_run);
+        lab.controlling_exercise().is_some_and(ExerciseController::lets_time_run);
     // With reduced motion, do not animate the request that travels across an incident's map.
     if reduced_motion && let Some(player) = lab.incident.shown_mut() {
         player.trip_us = None;

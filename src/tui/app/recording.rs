@@ -16,7 +16,7 @@ use crate::incidents::reading_us;
 use crate::lab::session::service_samples::PERIOD;
 use crate::lessons::course::markup::Phrase;
 use crate::sim::{Instant, Span};
-use crate::talks::cast::RenderedSlide;
+use crate::talks::cast::RenderedCast;
 use crate::talks::{Phase, Talk, TalkPosition};
 use crate::tui::input::command::TalkAction;
 use crate::tui::lab::Lab;
@@ -213,28 +213,28 @@ fn has_ended(state: &State, end: Instant, is_story: bool) -> bool {
 /// question.
 fn pause_us(talk: &Talk, stop: TalkPosition) -> u64 {
     // `Opens` is the title, `Begins` the start of a step, and `Stands` its end.
-    let step = &talk.slides[stop.step_index];
+    let step = &talk.slides[stop.slide];
     match stop.phase {
         Phase::Title => reading_us(&talk.goal),
         // The question at the start of a step.
-        Phase::StepStart => {
+        Phase::SlideStart => {
             let text = step.poll.as_ref().map_or(&step.caption, |poll| &poll.question);
             2 * reading_us(text)
         }
         // The end of a step.
-        Phase::StepEnd => reading_us(&step.caption),
+        Phase::SlideEnd => reading_us(&step.caption),
     }
 }
 
-/// Draws the diagram for a talk's question sheet, which must give no answer away. That is the system
-/// at the start or at the first question, or the whole run if there is no question.
+/// Draws the diagram for a talk's question sheet, which must give no answer away. That is the
+/// system at the start or at the first question, or the whole run if there is no question.
 pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
     let mut state = talk_rehearsal::open(talk);
     let mut size = HANDOUT_SIZE;
 
     let shows_cast = state.presenter.as_deref().is_some_and(Presenter::shows_cast);
     if shows_cast {
-        if let Some(first_question) = talk.stops().find(|stop| stop.is_step_start()) {
+        if let Some(first_question) = talk.stops().find(|stop| stop.is_slide_start()) {
             navigate_talk::jump_to(&mut state, first_question);
         } else {
             size = WHOLE_RUN_HANDOUT_SIZE;
@@ -243,7 +243,7 @@ pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
             }
         }
         if let Some(presenter) = state.presenter.as_deref_mut()
-            && let Some(slide) = &mut presenter.slide
+            && let Some(slide) = &mut presenter.cast
         {
             remove_emphasis(slide);
         }
@@ -253,7 +253,7 @@ pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
 
 /// Prepares a slide for print: removes the caption and the question, whose words highlight parts of
 /// the picture, and gives all rows the same emphasis.
-fn remove_emphasis(slide: &mut RenderedSlide) {
+fn remove_emphasis(slide: &mut RenderedCast) {
     slide.caption = Phrase::default();
     slide.question = None;
     for scene in slide.frames.iter_mut().flat_map(|frame| &mut frame.scenes) {

@@ -28,7 +28,8 @@ pub(super) enum Notice {
     Hidden,
     /// In the last row, which the screen gives up. Nothing on the screen moves down.
     BelowScreen,
-    /// In place of the title, because the screen would lose its picture or its keys with one row less.
+    /// In place of the title, because the screen would lose its picture or its keys with one row
+    /// less.
     OverTitle,
 }
 

@@ -43,9 +43,9 @@ pub(crate) struct App {
     /// The learner's progress on the 30-minute path through the course.
     pub(super) short_path: LessonStatus,
     /// Saves the name of a theme that the user has chosen.
-    pub keep_theme: Option<SaveTheme>,
+    pub save_theme: Option<SaveTheme>,
     /// Saves homework that an exit would lose, and returns its file.
-    pub keep_replay: Option<SaveReplay>,
+    pub save_replay: Option<SaveReplay>,
     /// Whether the user has been asked, and has agreed to quit without saving.
     pub(super) has_agreed_to_quit: bool,
     /// The selected item in the menu of fault variants.
@@ -117,7 +117,8 @@ impl State {
         self.push_screen(screen);
     }
 
-    /// Shows `screen` in place of the open run. Like a run, it keeps the screen that it was opened from.
+    /// Shows `screen` in place of the open run. Like a run, it keeps the screen that it was opened
+    /// from.
     pub(crate) fn replace_run(&mut self, screen: impl Screen) {
         self.make_way_for_run();
         self.lab = None;

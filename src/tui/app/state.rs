@@ -99,7 +99,7 @@ pub struct State {
     /// Whether the user has asked to quit.
     pub quit: bool,
     /// Whether to quit without asking for confirmation.
-    pub at_once: bool,
+    pub skips_confirmation: bool,
     /// Whether to suspend the process and return to the shell.
     pub suspend: bool,
 }
@@ -126,7 +126,7 @@ impl State {
         let mut keymap = Keymap::default();
         keymap.spells_arrows = options.ascii;
         let keymap_errors = match &options.keys {
-            Some((file, text)) => keymap.take(file, text),
+            Some((file, text)) => keymap.apply_file(file, text),
             None => Vec::new(),
         };
         let theme = resolve_theme(&options, &options.theme);
@@ -149,7 +149,7 @@ impl State {
             drawn: Drawn::default(),
             size: (80, 24),
             quit: false,
-            at_once: false,
+            skips_confirmation: false,
             suspend: false,
             options,
         };
@@ -218,10 +218,9 @@ impl State {
                 lab.skip_to_first_response();
                 self.open_run(lab);
             }
-            Start::Described { described, seed, name } => {
-                let mut lab = Lab::new(Session::new(described.scenario, seed), name);
-                lab.what_ifs =
-                    described.what_if.into_iter().map(|what_if| what_if.change).collect();
+            Start::ScenarioFile { file, seed, name } => {
+                let mut lab = Lab::new(Session::new(file.scenario, seed), name);
+                lab.what_ifs = file.what_if.into_iter().map(|what_if| what_if.change).collect();
                 self.open_run(lab);
             }
             Start::Replay { session, name } => self.open_run_paused(*session, name),
@@ -384,7 +383,7 @@ impl State {
         };
         self.theme = theme.with_names(self.scenario().map_or_default(Names::of));
 
-        let Some(save_theme) = self.app.keep_theme else { return };
+        let Some(save_theme) = self.app.save_theme else { return };
         // A talk's theme is chosen for the room and is not saved. A talk ignores the saved theme.
         if self.is_presenting() {
             self.show_toast(format!("Theme: {name}. To start a talk with it, add --theme {name}."));
@@ -456,7 +455,7 @@ impl State {
     /// Quits without asking for confirmation.
     pub(super) const fn quit_at_once(&mut self) {
         self.quit = true;
-        self.at_once = true;
+        self.skips_confirmation = true;
     }
 }
 

@@ -5,11 +5,11 @@
 //! the talk's text. No terminal is used, but the application state and key handling are the real
 //! ones.
 //!
-//! `rehearse` is the entry point. It calls `give` for the first pass, checks the talk, and calls
-//! `try_things` at each pause of the second pass.
+//! `rehearse` is the entry point. It calls `present` for the first pass, checks the talk, and calls
+//! `press_random_keys` at each pause of the second pass.
 //!
-//! A talk consists of steps. A *stop* is a position at which it pauses: the title, the start of a
-//! step, or its end.
+//! A talk consists of slides. A *stop* is a position at which it pauses: the title, the start of a
+//! slide, or its end.
 
 use std::collections::BTreeMap;
 
@@ -23,12 +23,13 @@ use crate::lessons::course::usage::Usage;
 use crate::sim::rng::mix;
 use crate::talks::audience_votes::Votes;
 use crate::talks::cast::RehearsalProblem;
+use crate::talks::file::former_headlines;
 use crate::talks::{Slide, Talk, TalkPosition};
 use crate::tui::course::figure::FigureReport;
 use crate::tui::export::svg::glyphs;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
-use crate::tui::overview::headline::{Headline, legacy_headline_aliases};
+use crate::tui::overview::headline::Headline;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::talk_slides::caption;
 use crate::tui::overview::talk_slides::caption::Card;
@@ -108,25 +109,25 @@ fn overview_headline(lab: &Lab) -> String {
 }
 
 /// Returns whether the run's status headline matches the one that the talk expects, ignoring case
-/// and accepting headline names from earlier releases.
+/// and accepting former headlines.
 fn headline_matches(headline: &str, expected: &str) -> bool {
-    legacy_headline_aliases::satisfies(&headline.to_uppercase(), &expected.trim().to_uppercase())
+    former_headlines::satisfies(&headline.to_uppercase(), &expected.trim().to_uppercase())
 }
 
 /// Checks the alternative runs that a talk shows side by side. Returns a message for each whose
 /// status headline differs from the one that the talk expects.
 fn check_variant_headlines(talk: &Talk) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
-    for (index, step) in talk.slides.iter().enumerate() {
+    for (index, slide) in talk.slides.iter().enumerate() {
         let plays = false;
-        let runs = VariantRuns::default().at(talk, TalkPosition::step_end(index), plays);
-        for (variant, (name, session)) in step.figure.variants().iter().zip(runs) {
+        let runs = VariantRuns::default().at(talk, TalkPosition::slide_end(index), plays);
+        for (variant, (name, session)) in slide.figure.variants().iter().zip(runs) {
             let headline = verdict(&Lab::new(session, String::new()));
             let expected = &variant.headline;
             if !expected.is_empty() && !headline_matches(&headline, expected) {
                 problems.push(RehearsalProblem::Error(format!(
                     "{}: the headline of `{name}` is {headline}; the talk expects {expected}",
-                    step.name
+                    slide.name
                 )));
             }
         }
@@ -153,14 +154,14 @@ pub(super) fn open(talk: &Talk) -> State {
 
 /// Presents a talk to its end and returns the screen captured at each pause. Calls `between` after
 /// each capture.
-pub fn give(
+pub fn present(
     talk: &Talk,
     pace: KeyTiming,
     mut between: impl FnMut(&mut State, TalkPosition),
 ) -> Vec<RehearsedScreen> {
     let mut screens = Vec::new();
     visit_stops(talk, pace, &mut |state, stop| {
-        screens.push(look(state, stop));
+        screens.push(capture(state, stop));
         between(state, stop);
     });
     screens
@@ -209,7 +210,7 @@ fn press(state: &mut State, key: Code) {
 }
 
 /// Captures the screen, status headline and caption while the talk is paused at `stop`.
-pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
+pub fn capture(state: &State, stop: TalkPosition) -> RehearsedScreen {
     let mut screen = blank_screen();
     draw::draw(state, screen.area, &mut screen);
     let verdict = shown_headline(state, stop);
@@ -223,9 +224,8 @@ pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
 /// Returns the slide's headline, or the run's headline if there is no slide.
 fn shown_headline(state: &State, stop: TalkPosition) -> String {
     let presenter = state.presenter.as_deref();
-    let expected =
-        presenter.map_or("", |presenter| &presenter.talk.slides[stop.step_index].headline);
-    if let Some(slide) = presenter.and_then(|presenter| presenter.slide.as_ref()) {
+    let expected = presenter.map_or("", |presenter| &presenter.talk.slides[stop.slide].headline);
+    if let Some(slide) = presenter.and_then(|presenter| presenter.cast.as_ref()) {
         return slide.headline.clone();
     }
     let Some(lab) = &state.lab else { return String::new() };
@@ -242,7 +242,7 @@ fn shown_headline(state: &State, stop: TalkPosition) -> String {
 }
 
 /// Presses random keys, to simulate audience questions. `salt` is the seed.
-pub fn try_things(state: &mut State, salt: u64) {
+pub fn press_random_keys(state: &mut State, salt: u64) {
     let saved_talk = state.presenter.as_deref().map(TalkSnapshot::of);
     let saved_options = state.options.clone();
     let saved_theme = state.theme.clone();
@@ -335,7 +335,7 @@ fn numbers_not_on_screen<'a>(
 /// Lists what the slide on the screen gets wrong or cannot show.
 fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<RehearsalProblem>> {
     let (presenter, slide) = slide::shown(&state.context())?;
-    let player = presenter.casts.as_ref()?;
+    let player = presenter.player.as_ref()?;
     let mut screen = blank_screen();
     let report = slide::draw(&state.context(), screen.area, &mut screen, &mut Drawn::default());
 
@@ -352,7 +352,7 @@ fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<RehearsalProblem
     // notes.
     if player.is_authored {
         problems.extend(layout_warnings(&report, &text).into_iter().map(RehearsalProblem::Warning));
-        if stop.is_step_end() && presenter.talk.slides[stop.step_index].notes.trim().is_empty() {
+        if stop.is_slide_end() && presenter.talk.slides[stop.slide].notes.trim().is_empty() {
             problems.push(RehearsalProblem::Error("no speaker notes".to_owned()));
         }
     }
@@ -379,21 +379,21 @@ fn layout_warnings(report: &FigureReport, screen_text: &str) -> Vec<String> {
 }
 
 /// Lists what a slide with an excerpt gets wrong or cannot show.
-fn check_excerpt(step: &Slide, shown: &RehearsedScreen) -> Vec<RehearsalProblem> {
+fn check_excerpt(slide: &Slide, shown: &RehearsedScreen) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     let headline = &shown.verdict;
-    let expected = &step.headline;
-    let has_expectation = shown.stop.is_step_end() && !expected.is_empty();
+    let expected = &slide.headline;
+    let has_expectation = shown.stop.is_slide_end() && !expected.is_empty();
     if has_expectation && !headline_matches(headline, expected) {
         let message = format!("the headline is {headline}; the talk expects {expected}");
         problems.push(RehearsalProblem::Error(message));
     }
-    problems.extend(caption_warnings(step, shown).into_iter().map(RehearsalProblem::Warning));
+    problems.extend(caption_warnings(slide, shown).into_iter().map(RehearsalProblem::Warning));
     problems
 }
 
 /// Lists a caption's numbers that are not on the screen, and its lines that do not fit.
-fn caption_warnings(step: &Slide, shown: &RehearsedScreen) -> Vec<String> {
+fn caption_warnings(slide: &Slide, shown: &RehearsedScreen) -> Vec<String> {
     // The talk's caption must fit between the one-column margins on each side of the screen.
     let (screen_width, _) = SCREEN;
     let width = usize::from(screen_width) - 2;
@@ -402,8 +402,8 @@ fn caption_warnings(step: &Slide, shown: &RehearsedScreen) -> Vec<String> {
         rows.into_iter().map(|spans| spans.into_iter().map(|(_, text)| text).collect()).collect();
 
     let mut warnings = Vec::new();
-    if shown.stop.is_step_end() {
-        for number in numbers_not_on_screen(&step.caption, shown, &lines) {
+    if shown.stop.is_slide_end() {
+        for number in numbers_not_on_screen(&slide.caption, shown, &lines) {
             warnings.push(format!("the text mentions {number}, which is not on the screen"));
         }
     }
@@ -445,7 +445,7 @@ fn check_casts(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
     for stop in talk.stops() {
         controllers::navigate_talk::jump_to(state, stop);
         for problem in check_slide(state, stop).unwrap_or_default() {
-            problems.push(problem.at(&talk.slides[stop.step_index].name));
+            problems.push(problem.at(&talk.slides[stop.slide].name));
         }
     }
     problems
@@ -455,19 +455,19 @@ fn check_casts(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
 fn check_excerpts(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     for screen in screens {
-        let step = &talk.slides[screen.stop.step_index];
-        if step.figure.is_cast() {
+        let slide = &talk.slides[screen.stop.slide];
+        if slide.figure.is_cast() {
             continue;
         }
-        for problem in check_excerpt(step, screen) {
-            problems.push(problem.at(&step.name));
+        for problem in check_excerpt(slide, screen) {
+            problems.push(problem.at(&slide.name));
         }
     }
     problems.extend(check_variant_headlines(talk));
-    for step in
-        talk.slides.iter().filter(|step| !step.figure.is_cast() && step.notes.trim().is_empty())
+    for slide in
+        talk.slides.iter().filter(|slide| !slide.figure.is_cast() && slide.notes.trim().is_empty())
     {
-        problems.push(RehearsalProblem::Error("no speaker notes".to_owned()).at(&step.name));
+        problems.push(RehearsalProblem::Error("no speaker notes".to_owned()).at(&slide.name));
     }
     problems
 }
@@ -487,20 +487,20 @@ pub fn rehearse(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<String>) {
 
 /// Like `rehearse`, but tells errors from warnings.
 pub(crate) fn rehearsal(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<RehearsalProblem>) {
-    let screens = give(talk, KeyTiming::Patient(FRAME_US), |_, _| {});
+    let screens = present(talk, KeyTiming::Patient(FRAME_US), |_, _| {});
     let mut problems = check(talk, &screens);
 
     // The second pass presses random keys at each stop, and must show the same screens.
     let mut first_pass = screens.iter();
     visit_stops(talk, KeyTiming::Hurried, &mut |state, stop| {
         let expected = first_pass.next();
-        let screen = look(state, stop);
+        let screen = capture(state, stop);
         if expected != Some(&screen) {
             let text =
                 format!("the screen differs after random key presses; it shows {}", screen.verdict);
-            problems.push(RehearsalProblem::Warning(text).at(&talk.slides[stop.step_index].name));
+            problems.push(RehearsalProblem::Warning(text).at(&talk.slides[stop.slide].name));
         }
-        try_things(state, mix(salt ^ stop.step_index as u64));
+        press_random_keys(state, mix(salt ^ stop.slide as u64));
     });
     (screens, problems)
 }

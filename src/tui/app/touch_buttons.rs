@@ -12,7 +12,7 @@ use crate::tui::input::command::{Command, LEFT_RIGHT, Scope};
 use crate::tui::input::keymap::{Keymap, parse};
 use crate::tui::input::{Key, fault_keys};
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::{LessonController, command_for};
+use crate::tui::lab::exercise_controller::{ExerciseController, command_for};
 use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, key_hints, run_offers, screen};
@@ -160,7 +160,7 @@ fn screen_buttons(state: &State) -> Vec<Button> {
 }
 
 /// Returns buttons for an exercise's page, and for its run unless it waits for an answer.
-fn exercise_buttons(state: &State, lab: &Lab, exercise: &LessonController) -> Vec<Button> {
+fn exercise_buttons(state: &State, lab: &Lab, exercise: &ExerciseController) -> Vec<Button> {
     let mut buttons = Vec::new();
     for offer in &exercise.page.offers {
         buttons.extend(buttons_for_offer(&state.keymap, offer));

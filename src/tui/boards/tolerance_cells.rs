@@ -231,7 +231,8 @@ mod tests {
                 assert_eq!(cell.verdict, Verdict::NotApplicable);
                 continue;
             };
-            // Harm shows when the run opens. A lasting verdict holds from after the failover to the end.
+            // Harm shows when the run opens. A lasting verdict holds from after the failover to the
+            // end.
             let times: Vec<Instant> = match cell.verdict {
                 Verdict::Degraded | Verdict::Unsafe => vec![session.clock()],
                 _ => (18..=36).map(|half| Instant::ZERO + Span::millis(half * 500)).collect(),

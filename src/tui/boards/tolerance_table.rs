@@ -30,16 +30,6 @@ pub struct Table {
 }
 
 impl Table {
-    /// Creates the table with its first cell selected.
-    pub fn new() -> Table {
-        Table::default()
-    }
-
-    /// Returns `false`, because the results are stored.
-    pub fn is_busy(&self) -> bool {
-        false
-    }
-
     /// Records the board that opened the table. If it is the taxonomy, takes over its selection.
     pub(in crate::tui) fn open_from(&mut self, opener: Option<Board>) {
         if let Some(Board::Taxonomy(taxonomy)) = &opener {

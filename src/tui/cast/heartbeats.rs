@@ -31,8 +31,8 @@ const ROOMY_FROM: u16 = 10;
 
 /// Draws the timeline, and returns the number of rows used.
 pub(super) fn draw(painter: &mut Painter<'_, '_>, timeline: &Timeline, area: Rect) -> u16 {
-    // The readings are above the plot, and the heartbeats below it. With room, there is also a blank
-    // row above it, and rows for the suspicions and the time axis below.
+    // The readings are above the plot, and the heartbeats below it. With room, there is also a
+    // blank row above it, and rows for the suspicions and the time axis below.
     let is_roomy = area.height >= ROOMY_FROM;
     let rows_above = if is_roomy { 2 } else { 1 };
     let rows_below = if is_roomy { 3 } else { 1 };
@@ -246,7 +246,8 @@ impl Plot<'_> {
             let Some(x) = self.column_of(time) else { continue };
             let is_final_crash = timeline.states.last() == Some(&(time, ProcessState::Down));
             if is_final_crash {
-                // The word goes in the margin, so that it does not cover the suspicion that follows.
+                // The word goes in the margin, so that it does not cover the suspicion that
+                // follows.
                 painter.canvas.glyph(x, y, '╳', FAULT_STYLE);
                 painter.put((area.right() + 1, y), state_word(state), FAULT_STYLE);
             } else {

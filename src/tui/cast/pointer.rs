@@ -4,7 +4,8 @@
 //! A *pointer* is a phrase of the text, with a list of claims that each name such an id as their
 //! target. A target in single quotes is searched for on the screen instead.
 //!
-//! The highlight is reverse video. That needs no colour and no room, and looks nothing like a message.
+//! The highlight is reverse video. That needs no colour and no room, and looks nothing like a
+//! message.
 
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
@@ -37,7 +38,8 @@ pub(crate) struct Anchors {
     /// The area of each scene. A picture has one scene for each run that it compares.
     pub scenes: Vec<Rect>,
     items: Vec<Anchor>,
-    /// Areas that are recoloured when the item with their id is highlighted, such as a chart's bars.
+    /// Areas that are recoloured when the item with their id is highlighted, such as a chart's
+    /// bars.
     tinted: Vec<Anchor>,
     pub overflows: bool,
     /// Whether there is a message that has no room for its label.
@@ -72,7 +74,8 @@ impl Anchors {
         pointers: &[Vec<Claim>],
         canvas: &mut Canvas<'_>,
     ) -> Pointed {
-        // A highlight changes the colours that are read here, so all are chosen before any is drawn.
+        // A highlight changes the colours that are read here, so all are chosen before any is
+        // drawn.
         let mut pointed = Pointed::default();
         let mut highlights = Vec::new();
         for (index, claims) in pointers.iter().enumerate() {
@@ -135,8 +138,8 @@ impl Anchors {
         has_scene && is_shown
     }
 
-    /// Lists the places of `id` in one scene, or none if any is off the canvas. A label on a group of
-    /// nodes has a place on each. For anything else, only the latest place counts.
+    /// Lists the places of `id` in one scene, or none if any is off the canvas. A label on a group
+    /// of nodes has a place on each. For anything else, only the latest place counts.
     fn places(
         &self,
         scene_index: usize,
@@ -165,7 +168,7 @@ impl Anchors {
 }
 
 fn unquoted(id: &str) -> Option<&str> {
-    id.strip_prefix('\'')?.strip_suffix('\'')
+    id.strip_circumfix('\'', '\'')
 }
 
 /// Finds `text` as a whole word, in the lowest row of `area` that has it.
@@ -208,7 +211,8 @@ fn stage_style_of(claim: &Claim) -> Option<StyleRole> {
     is_fault.then_some(FAULT_STYLE)
 }
 
-/// Returns the colour of a fault, an error or a failure, if the last cell of `place` is drawn in one.
+/// Returns the colour of a fault, an error or a failure, if the last cell of `place` is drawn in
+/// one.
 fn stage_style_at(canvas: &Canvas<'_>, place: Rect) -> Option<StyleRole> {
     let cell = canvas.buf.cell((place.right() - 1, place.y))?;
     CHAIN_STYLES.into_iter().find(|style| canvas.theme.style(*style).fg == Some(cell.fg))

@@ -70,7 +70,8 @@ pub(super) fn arrange<'a>(painter: &Painter<'a, '_>, area: Rect) -> Arrangement<
     }
 }
 
-/// Returns whether a scene's smallest cards fit in an area: on their seats, in one row or on a ring.
+/// Returns whether a scene's smallest cards fit in an area: on their seats, in one row or on a
+/// ring.
 pub(super) fn fits(scene: &Scene, area: Rect) -> bool {
     let cards = Cards { scene, last_scene: scene, form: Form::Narrow };
     let stage = cards.stage();

@@ -88,8 +88,8 @@ impl Diagram {
         diagram
     }
 
-    /// Adds rows before each timeout that say how long the node had received nothing. Rows are evenly
-    /// spaced, so a long silence would not be visible otherwise.
+    /// Adds rows before each timeout that say how long the node had received nothing. Rows are
+    /// evenly spaced, so a long silence would not be visible otherwise.
     fn insert_silences(&mut self, events: &[Event]) {
         // Go backwards, so that an insertion does not shift the rows still to be visited.
         for index in (0..self.sources.len()).rev() {

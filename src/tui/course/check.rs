@@ -20,7 +20,7 @@ use crate::lessons::course::format::{Member, path};
 use crate::lessons::course::picture::STAGES;
 use crate::lessons::course::player::Player;
 use crate::lessons::course::usage::Usage;
-use crate::lessons::course::{self, CourseLesson, markup};
+use crate::lessons::course::{self, Lesson, markup};
 use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary};
 use crate::tui::cast::motion;
 use crate::tui::oncall::excerpt;
@@ -40,8 +40,8 @@ fn glossary_names(words: &[String]) -> Terms {
 /// Lists the terms that the course introduces before `lesson`. A lesson outside the course is
 /// assumed to come after all of it, so it may use every term except those that it introduces
 /// itself.
-fn known_before(lesson: &CourseLesson) -> Terms {
-    let earlier_lessons: Vec<CourseLesson> = LESSONS[..COURSE]
+fn known_before(lesson: &Lesson) -> Terms {
+    let earlier_lessons: Vec<Lesson> = LESSONS[..COURSE]
         .iter()
         .filter_map(|(name, text)| course::read(name, text).ok())
         .take_while(|earlier| earlier.title != lesson.title)
@@ -122,7 +122,7 @@ fn check_dashboard(member: &Member) -> Option<Problem> {
 
 /// Lists the dashboards whose case or probed node does not exist. A dashboard is one `Member` of a
 /// step's `cast`, the list of what its picture shows.
-pub(crate) fn unknown_names(lesson: &CourseLesson) -> Vec<Problem> {
+pub(crate) fn unknown_names(lesson: &Lesson) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (step_index, step) in lesson.steps.iter().enumerate() {
         for (member_index, member) in step.cast.iter().enumerate() {
@@ -200,7 +200,7 @@ impl Checker<'_> {
 
 /// Lists a lesson's warnings. They are not errors, because they depend on how this version of
 /// faultlab draws and labels things.
-pub(crate) fn check(lesson: Arc<CourseLesson>, context: &Context<'_>) -> Vec<Problem> {
+pub(crate) fn check(lesson: Arc<Lesson>, context: &Context<'_>) -> Vec<Problem> {
     let mut known = known_before(&lesson);
     // The picture's fault → error → failure chain shows these three words from the start, even in
     // the lesson that defines them.

@@ -14,7 +14,7 @@ use crate::incidents;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
 use crate::lessons::course::player::{MissedQuestion, Player};
-use crate::lessons::course::{CourseLesson, markup, retry};
+use crate::lessons::course::{Lesson, markup, retry};
 use crate::lessons::short_path::Stop;
 use crate::lessons::{self, LESSONS};
 use crate::tui::input::command::Command;
@@ -103,7 +103,7 @@ fn built_in_title(files: &[(&str, &'static str)], name: &str) -> Option<&'static
 }
 
 /// Lists the lesson's exercises and textbook moments, each after its key.
-fn numbered_offers(lesson: &CourseLesson) -> Vec<String> {
+fn numbered_offers(lesson: &Lesson) -> Vec<String> {
     let mut titles = Vec::new();
     for name in &lesson.exercises {
         titles.push(built_in_title(LESSONS, name).unwrap_or("").to_owned());

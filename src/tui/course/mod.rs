@@ -26,7 +26,7 @@ use ratatui::layout::Rect;
 
 pub(crate) use check::{check, unknown_names};
 
-use crate::lessons::course::CourseLesson;
+use crate::lessons::course::Lesson;
 use crate::lessons::course::format::ChoiceTexts;
 use crate::lessons::course::format::Member;
 use crate::lessons::course::player::Player;
@@ -84,7 +84,7 @@ impl LessonScreen {
     }
 
     /// Switches to an edited version of the lesson, as near to the same beat as possible.
-    pub fn revise(&mut self, lesson: Arc<CourseLesson>) -> Vec<Request> {
+    pub fn revise(&mut self, lesson: Arc<Lesson>) -> Vec<Request> {
         if lesson == self.player.lesson {
             return Vec::new();
         }

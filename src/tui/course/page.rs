@@ -213,8 +213,8 @@ impl Layout<'_> {
         reserved
     }
 
-    /// Draws the puzzle and the introduction in `above`, and the question in `beneath` unless it has
-    /// moved up. Returns what is left of `beneath`.
+    /// Draws the puzzle and the introduction in `above`, and the question in `beneath` unless it
+    /// has moved up. Returns what is left of `beneath`.
     fn draw_text(
         &self,
         text: &BeatText,

@@ -145,9 +145,6 @@ impl Style<'_> {
                 self.labelled((Accent, &format!("Hint {number} of {of}:")), text, Text)
             }
             Block::Lanes(lanes) => run_timelines::rows(lanes, self.width.into()),
-            Block::Sides { .. } | Block::AnswerSummary { .. } => {
-                self.markdown(&block.plain(), Text)
-            }
             Block::Source(text) => self.labelled((Muted, "Source:"), text, Muted),
         }
     }
@@ -194,5 +191,28 @@ impl Style<'_> {
     fn choice(self, number: usize, text: &str, look: Look) -> Choice {
         let styled = markdown::inline(&self.theme.substitute_names(text), StyleRole::Text);
         Choice { number, text: spans::plain(&styled), look }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_without_spaces_wraps() {
+        let chinese = "三台服务器中的一台停止了，**其余两台**仍然构成多数派。".repeat(3);
+        let url = format!("See (https://example.org/{}/a-b_c?d=1).", "x".repeat(70));
+        let thai = "เซิร์ฟเวอร์หยุดทำงาน".repeat(5);
+        let theme = Theme::default();
+        for text in [chinese, url, thai, "e\u{301}".repeat(90)] {
+            for width in 20..60 {
+                let style = Style { theme: &theme, width, is_spaced: true, selected: None };
+                let sheet = style.lay_out(&[Block::Text(text.clone())]);
+                let rows: Vec<String> = sheet.rows.iter().map(|row| spans::plain(row)).collect();
+                assert_eq!(rows.concat().replace(' ', ""), text.replace([' ', '*'], ""), "{width}");
+                assert!(sheet.rows.iter().all(|row| spans::width(row) <= width.into()), "{rows:?}");
+                assert!(!rows.iter().any(|row| row.starts_with(['，', '。'])), "{rows:?}");
+            }
+        }
     }
 }

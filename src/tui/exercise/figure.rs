@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::tui::boards::{lesson_figures, taxonomy};
 use crate::tui::incident;
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::{Controls, details};
 use crate::tui::screen_context::{Context, key_hints, with_run_view};
@@ -16,17 +16,17 @@ use crate::tui::views::view_inputs::Hit;
 pub(super) fn min_height(
     context: &Context<'_>,
     lab: &Lab,
-    lesson: &LessonController,
+    exercise: &ExerciseController,
     width: u16,
 ) -> Option<u16> {
-    let rows = match lesson.picture() {
+    let rows = match exercise.picture() {
         Picture::Off => return None,
         Picture::Taxonomy => taxonomy::overview_height(width),
         Picture::Hierarchy => lesson_figures::HIERARCHY_HEIGHT,
         Picture::Tolerance => lesson_figures::TOLERANCE_HEIGHT,
         _ if incident::is_shown(lab) || lab.shows_detail_panes => incident::ROWS_MIN,
         _ => with_run_view(context, lab, |run, options| {
-            choose_overview::with_figure(lab, lesson, run, |figure| {
+            choose_overview::with_figure(lab, exercise, run, |figure| {
                 figure.min_height(options, width)
             })
         }),
@@ -39,16 +39,16 @@ pub(super) fn min_height(
 pub(super) fn draw(
     context: &Context<'_>,
     lab: &Lab,
-    lesson: &LessonController,
+    exercise: &ExerciseController,
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    match lesson.picture() {
+    match exercise.picture() {
         Picture::Taxonomy => taxonomy::draw_overview(context.theme, area, buf),
         Picture::Hierarchy => lesson_figures::draw_hierarchy(context.theme, area, buf),
         Picture::Tolerance => {
-            let hidden_cells = lesson.tutor().cells_to_predict();
+            let hidden_cells = exercise.tutor().cells_to_predict();
             lesson_figures::draw_tolerance(context.theme, &hidden_cells, area, buf);
         }
         _ if incident::is_shown(lab) => draw_incident(context, lab, area, buf),
@@ -56,7 +56,7 @@ pub(super) fn draw(
             details::draw(&run, options, area, buf, hits);
         }),
         _ => with_run_view(context, lab, |run, options| {
-            choose_overview::with_figure(lab, lesson, run, |figure| {
+            choose_overview::with_figure(lab, exercise, run, |figure| {
                 figure.draw(options, area, buf, hits);
             });
         }),
@@ -65,7 +65,7 @@ pub(super) fn draw(
 
 fn draw_incident(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer) {
     // The incident view adds its own margin, so widen the area by a column on each side. Clear
-    // its key hints, because the lesson page lists the keys.
+    // its key hints, because the exercise page lists the keys.
     let area = Rect { x: area.x - 1, width: area.width + 2, ..area };
     let controls =
         Controls { keys: Vec::new(), message: None, ..key_hints::run_controls(context, lab) };

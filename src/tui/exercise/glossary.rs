@@ -1,4 +1,4 @@
-//! The glossary overlay in a lesson: the terms of the current step, or a search over all terms.
+//! The glossary overlay in an exercise: the terms of the current step, or a search over all terms.
 
 use itertools::Itertools;
 use ratatui::buffer::Buffer;
@@ -20,11 +20,11 @@ const QUERY_MAX: usize = 40;
 const WIDTH_MAX: u16 = 100;
 const HEIGHT_MAX: u16 = 40;
 
-/// The state of the glossary overlay in a lesson.
+/// The state of the glossary overlay in an exercise.
 #[derive(Debug)]
 pub struct GlossaryOverlay {
     query: Input,
-    /// The glossary terms that occur in the text of the current lesson page.
+    /// The glossary terms that occur in the text of the current exercise page.
     page_terms: Vec<&'static Term>,
     /// Scroll position: the index of the first term shown.
     scroll: usize,

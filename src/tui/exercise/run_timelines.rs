@@ -1,5 +1,5 @@
 //! Draws the timelines of several runs on a common scale. Each ends at an event chosen by the
-//! lesson.
+//! exercise.
 //!
 //! A `Lane` is one run's row: its name, a line such as `●·····►`, and a description of the event.
 

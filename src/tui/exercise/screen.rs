@@ -4,7 +4,7 @@
 //! the question, the choices and the reply. On a short screen, it gives up its blank rows first and
 //! then the figure. Text that still does not fit can be scrolled.
 //!
-//! `LessonController` holds the current page, and `Lab` the simulated run that the figure shows.
+//! `ExerciseController` holds the current page, and `Lab` the simulated run that the figure shows.
 //! `step_text` lays out the text, and `figure` chooses and draws the figure.
 
 use ratatui::buffer::Buffer;
@@ -17,7 +17,7 @@ use crate::lessons::Input;
 use crate::lessons::course::player::StepCount;
 use crate::tui::input::command::{Command, LEFT_RIGHT, PAGES};
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::{LessonController, command_for};
+use crate::tui::lab::exercise_controller::{ExerciseController, command_for};
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::page::{self, ending};
 use crate::tui::screen_context::Context;
@@ -31,39 +31,39 @@ use crate::tui::widgets::scroll;
 use crate::tui::widgets::spans::{Spans, draw_rows};
 use crate::tui::widgets::styled_row::Row;
 
-/// How well a lesson step's text and figure fitted on the screen.
+/// How well an exercise step's text and figure fitted on the screen.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::tui) struct Fit {
-    /// Number of rows of lesson text that can only be reached by scrolling.
+    /// Number of rows of exercise text that can only be reached by scrolling.
     pub hidden_rows: usize,
     /// The area of the figure, which is empty if there was no room for it.
     pub figure: Rect,
 }
 
-/// Draws a lesson's current step over the whole screen.
+/// Draws an exercise's current step over the whole screen.
 pub(in crate::tui) fn draw(
     context: &Context<'_>,
     lab: &Lab,
-    lesson: &LessonController,
+    exercise: &ExerciseController,
     screen: Rect,
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Fit {
     // A task, in which the learner injects faults to reach a goal, has a layout of its own.
-    if let Some(attempt) = lesson.attempt()
+    if let Some(attempt) = exercise.attempt()
         && task::fits(lab, screen)
     {
-        let figure = task::draw(context, lab, lesson, attempt, screen, buf, drawn);
+        let figure = task::draw(context, lab, exercise, attempt, screen, buf, drawn);
         return Fit { hidden_rows: 0, figure };
     }
 
     let area = page::area(screen);
     let mut canvas = Canvas { buf, theme: context.theme, area };
-    let steps = StepCount { reached: lesson.page.step_number(), total: lesson.page.step_count };
-    page::draw_header(&lesson.page.title, steps, area, &mut canvas);
+    let steps = StepCount { reached: exercise.page.step_number(), total: exercise.page.step_count };
+    page::draw_header(&exercise.page.title, steps, area, &mut canvas);
     let (_, below_header) = split_top(area, 1);
-    let body = draw_keys(context, lab, lesson, below_header, canvas.buf, drawn);
-    draw_step(context, lab, lesson, body, &mut canvas, drawn)
+    let body = draw_keys(context, lab, exercise, below_header, canvas.buf, drawn);
+    draw_step(context, lab, exercise, body, &mut canvas, drawn)
 }
 
 /// Draws the step into `body`, which is what the header and the keys leave of the canvas.
@@ -77,7 +77,7 @@ pub(in crate::tui) fn draw(
 pub(in crate::tui) fn draw_step(
     context: &Context<'_>,
     lab: &Lab,
-    lesson: &LessonController,
+    exercise: &ExerciseController,
     body: Rect,
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
@@ -85,14 +85,14 @@ pub(in crate::tui) fn draw_step(
     let page_area = canvas.area;
     let toast = context.toast.map(|toast| context.theme.substitute_names(toast));
     let notice = page::notice_rows(toast.as_deref(), page_area.width);
-    let is_last_page = !lesson.ending.is_empty();
+    let is_last_page = !exercise.ending.is_empty();
     if is_last_page {
-        let hidden_rows = draw_ending(context, lesson, &notice, body, canvas);
+        let hidden_rows = draw_ending(context, exercise, &notice, body, canvas);
         return Fit { hidden_rows, ..Fit::default() };
     }
 
-    let figure_height_min = figure::min_height(context, lab, lesson, page_area.width);
-    let text = StepText::fit(context, lesson, page_area, body.height, figure_height_min);
+    let figure_height_min = figure::min_height(context, lab, exercise, page_area.width);
+    let text = StepText::fit(context, exercise, page_area, body.height, figure_height_min);
     // Omit the figure if the text leaves no room for it.
     let figure_height_min = figure_height_min.filter(|&rows| text.leaves(rows, body.height));
     let StepText { mut above, mut beneath, gap } = text;
@@ -111,18 +111,18 @@ pub(in crate::tui) fn draw_step(
         let reserved = figure_gap + beneath.rows.len() as u16 + bottom_margin;
         let figure_height = free_area.height.saturating_sub(reserved).max(figure_height_min);
         let figure = Rect { height: figure_height.min(free_area.height), ..free_area };
-        figure::draw(context, lab, lesson, figure, canvas.buf, &mut drawn.hits);
+        figure::draw(context, lab, exercise, figure, canvas.buf, &mut drawn.hits);
 
         // Move the text up to the figure's last drawn row, but not while the run plays: the drawn
         // height changes then, and the text would jump with it.
         let used_height = if lab.running { figure.height } else { used_rows(figure, canvas) };
         let (_, below_figure) = split_top(free_area, used_height + figure_gap);
-        let hidden_rows = draw_scrolled(context, lesson, &beneath, below_figure, canvas, drawn);
+        let hidden_rows = draw_scrolled(context, exercise, &beneath, below_figure, canvas, drawn);
         Fit { hidden_rows, figure }
     } else {
         // Without a figure, both parts scroll as one text.
         beneath.prepend(above);
-        let hidden_rows = draw_scrolled(context, lesson, &beneath, below_gap, canvas, drawn);
+        let hidden_rows = draw_scrolled(context, exercise, &beneath, below_gap, canvas, drawn);
         Fit { hidden_rows, figure: Rect::default() }
     };
 
@@ -136,14 +136,14 @@ pub(in crate::tui) fn draw_step(
 /// Returns the number of hidden rows.
 fn draw_scrolled(
     context: &Context<'_>,
-    lesson: &LessonController,
+    exercise: &ExerciseController,
     sheet: &Sheet,
     area: Rect,
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) -> usize {
     let scroll_keys = context.hints().hint(&PAGES);
-    let hidden_rows = scroll::draw(&sheet.rows, (lesson.scroll, &scroll_keys), area, canvas);
+    let hidden_rows = scroll::draw(&sheet.rows, (exercise.scroll, &scroll_keys), area, canvas);
 
     if hidden_rows == 0
         && let Some(OpenChoices { first_row, choices }) = &sheet.open_choices
@@ -163,7 +163,7 @@ fn used_rows(area: Rect, canvas: &Canvas<'_>) -> u16 {
 /// Draws the last page. Returns the number of rows that do not fit.
 fn draw_ending(
     context: &Context<'_>,
-    lesson: &LessonController,
+    exercise: &ExerciseController,
     notice: &[Spans],
     area: Rect,
     canvas: &mut Canvas<'_>,
@@ -171,13 +171,13 @@ fn draw_ending(
     let width = ending::text_width(area.width);
     let style = Style { theme: context.theme, width, is_spaced: true, selected: None };
     let sections =
-        lesson.ending.iter().map(|section| (section.label, style.section(&section.blocks)));
+        exercise.ending.iter().map(|section| (section.label, style.section(&section.blocks)));
     let rows = ending::rows(sections);
 
     let (_, below_gap) = split_top(area, 1);
     let text_area = page::draw_last_rows(notice, below_gap, canvas);
     let scroll_keys = context.hints().hint(&PAGES);
-    scroll::draw(&rows, (lesson.scroll, &scroll_keys), text_area, canvas)
+    scroll::draw(&rows, (exercise.scroll, &scroll_keys), text_area, canvas)
 }
 
 /// Draws the key hints at the bottom, with the bar of failure classes above them if the learner may
@@ -185,17 +185,17 @@ fn draw_ending(
 fn draw_keys(
     context: &Context<'_>,
     lab: &Lab,
-    lesson: &LessonController,
+    exercise: &ExerciseController,
     area: Rect,
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Rect {
-    let StepHints { needed, optional } = step_key_hints(context, lab, lesson);
+    let StepHints { needed, optional } = step_key_hints(context, lab, exercise);
     let footer = Footer::new(context, needed, optional);
     let is_roomy = false;
     let footer_rows = footer.rows(Row::new(context.theme), area.width.into(), is_roomy);
     let above_footer = context.draw_keys(&footer_rows, area, buf, drawn);
-    let may_inject = lesson.locked().is_none();
+    let may_inject = exercise.locked().is_none();
     if !may_inject {
         return above_footer;
     }
@@ -217,26 +217,30 @@ pub(in crate::tui) struct StepHints {
 pub(in crate::tui) fn step_key_hints(
     context: &Context<'_>,
     lab: &Lab,
-    lesson: &LessonController,
+    exercise: &ExerciseController,
 ) -> StepHints {
-    if let Some(attempt) = lesson.attempt() {
-        return task::key_hints(context, lab, lesson, attempt);
+    if let Some(attempt) = exercise.attempt() {
+        return task::key_hints(context, lab, exercise, attempt);
     }
-    let needed = needed_key_hints(context, lab, lesson);
-    let optional = Vec::from_iter(optional_key_hint(context, lesson));
+    let needed = needed_key_hints(context, lab, exercise);
+    let optional = Vec::from_iter(optional_key_hint(context, exercise));
     StepHints { needed, optional }
 }
 
-fn needed_key_hints(context: &Context<'_>, lab: &Lab, lesson: &LessonController) -> Vec<KeyHint> {
+fn needed_key_hints(
+    context: &Context<'_>,
+    lab: &Lab,
+    exercise: &ExerciseController,
+) -> Vec<KeyHint> {
     let mut hints = Vec::new();
-    let may_inject = lesson.locked().is_none();
+    let may_inject = exercise.locked().is_none();
     if may_inject {
-        let target = lab.target_node().map_or_else(String::new, |node| format!(" ({node})"));
+        let target = lab.target_node().map_or_default(|node| format!(" ({node})"));
         hints.push((context.hints().hint(&LEFT_RIGHT), format!("select{target}")));
         hints.extend(action_hint(context, Command::Heal, "heal"));
     }
 
-    for offer in &lesson.page.offers {
+    for offer in &exercise.page.offers {
         // The footer lists these two among the keys that all screens share.
         if matches!(offer.input, Input::Back | Input::FreePlay) {
             continue;
@@ -253,7 +257,7 @@ fn needed_key_hints(context: &Context<'_>, lab: &Lab, lesson: &LessonController)
         (Command::Practise, "practise"),
         (Command::OpenIncident, "real outage"),
     ] {
-        if lesson.offers(command) {
+        if exercise.offers(command) {
             hints.push((context.hints().name(command), label.to_owned()));
         }
     }
@@ -262,13 +266,13 @@ fn needed_key_hints(context: &Context<'_>, lab: &Lab, lesson: &LessonController)
 }
 
 /// Returns the hint for the tool that is most useful in this step.
-fn optional_key_hint(context: &Context<'_>, lesson: &LessonController) -> Option<KeyHint> {
-    let may_inject = lesson.locked().is_none();
-    if lesson.is_over() {
+fn optional_key_hint(context: &Context<'_>, exercise: &ExerciseController) -> Option<KeyHint> {
+    let may_inject = exercise.locked().is_none();
+    if exercise.is_over() {
         None
     } else if may_inject {
         action_hint(context, Command::Switches, "mechanisms")
-    } else if lesson.picture().shows_run() {
+    } else if exercise.picture().shows_run() {
         action_hint(context, Command::Why, "why")
     } else {
         action_hint(context, Command::Taxonomy, "failure classes")

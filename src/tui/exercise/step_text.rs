@@ -4,7 +4,7 @@ use ratatui::layout::Rect;
 
 use super::blocks::{Sheet, Style};
 use crate::lessons::page_content::{Block, OptionState};
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::page;
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::spans::{Spans, reflow};
@@ -29,12 +29,12 @@ impl StepText {
     /// `figure_height_min` is `None` if the step has no figure.
     pub fn fit(
         context: &Context<'_>,
-        lesson: &LessonController,
+        exercise: &ExerciseController,
         page_area: Rect,
         body_height: u16,
         figure_height_min: Option<u16>,
     ) -> StepText {
-        let mut blocks = lesson.page.blocks.clone();
+        let mut blocks = exercise.page.blocks.clone();
         let is_short_page = page::gap(page_area) == 0;
         if is_short_page {
             // Drop the choices that were neither chosen nor right, to make room for the figure.
@@ -45,9 +45,9 @@ impl StepText {
             theme: context.theme,
             width: page::text_width(page_area),
             is_spaced: true,
-            selected: lesson.selected,
+            selected: exercise.selected,
         };
-        let spaced = StepText::lay_out(lesson, &blocks, style);
+        let spaced = StepText::lay_out(exercise, &blocks, style);
         // A figure divides the text into two parts. Without a figure, the text is one part.
         let needed = match figure_height_min {
             Some(rows) => rows.max(FIGURE_ROWS_PREFERRED) + 2 * BLANK_ROWS_PER_PART,
@@ -56,18 +56,18 @@ impl StepText {
         if spaced.leaves(needed, body_height) {
             return spaced;
         }
-        StepText::lay_out(lesson, &blocks, Style { is_spaced: false, ..style })
+        StepText::lay_out(exercise, &blocks, Style { is_spaced: false, ..style })
     }
 
-    fn lay_out(lesson: &LessonController, blocks: &[Block], style: Style<'_>) -> StepText {
+    fn lay_out(exercise: &ExerciseController, blocks: &[Block], style: Style<'_>) -> StepText {
         let SplitPage { above: blocks_above, beneath: blocks_beneath } =
             split_around_figure(blocks, style.is_spaced);
 
         let mut above = Vec::new();
-        let is_first_step = lesson.page.step_number() == 1;
+        let is_first_step = exercise.page.step_number() == 1;
         if is_first_step
             && style.is_spaced
-            && let Some(subtitle) = lesson.subtitle()
+            && let Some(subtitle) = exercise.subtitle()
         {
             above = reflow(&[(StyleRole::Accent, subtitle.to_owned())], 0, style.width);
         }

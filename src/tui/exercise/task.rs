@@ -19,7 +19,7 @@ use crate::lessons::page_content::{Block, Reply};
 use crate::tui::input::command::{Command, LEFT_RIGHT};
 use crate::tui::input::fault_keys;
 use crate::tui::lab::attempt::{Attempt, Phase};
-use crate::tui::lab::lesson_controller::{LessonController, command_for};
+use crate::tui::lab::exercise_controller::{ExerciseController, command_for};
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overview::task::TaskView;
 use crate::tui::screen_context::footer::Footer;
@@ -52,22 +52,22 @@ pub(super) fn fits(lab: &Lab, screen: Rect) -> bool {
 pub(super) fn draw(
     context: &Context<'_>,
     lab: &Lab,
-    lesson: &LessonController,
+    exercise: &ExerciseController,
     attempt: &Attempt,
     screen: Rect,
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Rect {
     let area = screen.inner(Margin::new(1, 0));
-    let StepHints { needed, optional } = key_hints(context, lab, lesson, attempt);
+    let StepHints { needed, optional } = key_hints(context, lab, exercise, attempt);
     let mut above_keys = Footer::new(context, needed, optional).draw(context, area, buf, drawn);
-    let may_inject = lesson.locked().is_none();
+    let may_inject = exercise.locked().is_none();
     if may_inject {
-        let rows = class_rows(context, lesson, area.width);
+        let rows = class_rows(context, exercise, area.width);
         above_keys = context.draw_keys(&rows, above_keys, buf, drawn);
     }
 
-    let mut text = text_rows(context, lesson, page::text_width(area));
+    let mut text = text_rows(context, exercise, page::text_width(area));
     if area.height >= SPACED_FROM {
         text.insert(0, Spans::new());
         text.push(Spans::new());
@@ -78,7 +78,7 @@ pub(super) fn draw(
     // The course's first task shows an animation, as a lesson does, in place of the lab's overview.
     // Its text goes directly beneath that picture.
     if attempt.uses_frames() {
-        let picture = draw_frames(lesson, attempt, above_text, &mut canvas);
+        let picture = draw_frames(exercise, attempt, above_text, &mut canvas);
         canvas.area = area;
         draw_rows(&text, Rect { y: picture.bottom(), ..text_area }, &mut canvas);
         return picture;
@@ -89,16 +89,16 @@ pub(super) fn draw(
     // the text and the keys have taken. The task's `Picture` may add a load figure or the monitor.
     let controls = key_hints::run_controls(context, lab);
     with_run_view(context, lab, |run, options| {
-        choose_overview::with_figure(lab, lesson, RunView { ..run }, |figure| {
+        choose_overview::with_figure(lab, exercise, RunView { ..run }, |figure| {
             let view = TaskView {
-                title: &lesson.page.title,
-                premise: (attempt.phase == Phase::Choosing).then(|| TaskText::of(lesson).premise),
+                title: &exercise.page.title,
+                premise: (attempt.phase == Phase::Choosing).then(|| TaskText::of(exercise).premise),
                 has_result: attempt.has_result(),
                 footer_rows: area.height - above_text.height,
-                load: (lesson.picture() == Picture::Load).then_some(figure),
+                load: (exercise.picture() == Picture::Load).then_some(figure),
             };
             let mut summary = lab.playing_summary(&run);
-            summary.shows_monitor = lesson.picture() == Picture::Alarms;
+            summary.shows_monitor = exercise.picture() == Picture::Alarms;
             overview::task::draw(&summary, options, &controls, &view, screen, buf, &mut drawn.hits)
         })
     })
@@ -106,7 +106,7 @@ pub(super) fn draw(
 
 /// Draws the first task's title, premise and animated picture. Returns the area of the picture.
 fn draw_frames(
-    lesson: &LessonController,
+    exercise: &ExerciseController,
     attempt: &Attempt,
     area: Rect,
     canvas: &mut Canvas<'_>,
@@ -115,9 +115,9 @@ fn draw_frames(
     let (premise_area, below_premise) = split_top(below_title, PREMISE_ROWS);
     let (picture_area, _) = split_top(below_premise, FRAME_ROWS);
 
-    canvas.put(area.x, area.y, &lesson.page.title, StyleRole::Title);
+    canvas.put(area.x, area.y, &exercise.page.title, StyleRole::Title);
     if attempt.phase == Phase::Choosing {
-        let premise = TaskText::of(lesson).premise;
+        let premise = TaskText::of(exercise).premise;
         let rows = markdown::rows(premise, StyleRole::Text, page::text_width(area));
         draw_rows(&rows, premise_area, canvas);
     }
@@ -139,8 +139,8 @@ struct TaskText<'a> {
 }
 
 impl TaskText<'_> {
-    fn of(lesson: &LessonController) -> TaskText<'_> {
-        let Some(Block::Task { text, .. }) = lesson.page.blocks.first() else {
+    fn of(exercise: &ExerciseController) -> TaskText<'_> {
+        let Some(Block::Task { text, .. }) = exercise.page.blocks.first() else {
             return TaskText { premise: "", goal: "" };
         };
         let (premise, goal) = text.rsplit_once("\n\n").unwrap_or(("", text));
@@ -149,12 +149,12 @@ impl TaskText<'_> {
 }
 
 /// Lays out the text beneath the picture. A result takes the place of the goal.
-fn text_rows(context: &Context<'_>, lesson: &LessonController, width: u16) -> Vec<Spans> {
+fn text_rows(context: &Context<'_>, exercise: &ExerciseController, width: u16) -> Vec<Spans> {
     use StyleRole::{Accent, Contained, Failure, Text, Title};
     let theme = context.theme;
 
-    let mut rows = labelled(theme, (Accent, "GOAL"), (Title, TaskText::of(lesson).goal), width);
-    for block in &lesson.page.blocks {
+    let mut rows = labelled(theme, (Accent, "GOAL"), (Title, TaskText::of(exercise).goal), width);
+    for block in &exercise.page.blocks {
         match block {
             Block::Reply { to: Reply::Right, text, .. } => {
                 rows = labelled(theme, (Contained, "✓ DONE"), (Text, text), width);
@@ -199,12 +199,16 @@ fn labelled(
 }
 
 /// Lays out the keys of the failure classes that the task offers.
-fn class_rows<'a>(context: &Context<'a>, lesson: &LessonController, width: u16) -> Vec<Row<'a>> {
+fn class_rows<'a>(
+    context: &Context<'a>,
+    exercise: &ExerciseController,
+    width: u16,
+) -> Vec<Row<'a>> {
     let mut hints = Vec::new();
-    for digit in lesson.offered_classes() {
+    for digit in exercise.offered_classes() {
         // In the first task, a digit injects one particular fault without a menu, so name that
         // fault. In other tasks, name the digit's failure class.
-        let label = match (lesson.direct_fault(digit), fault_keys::classes(digit).next()) {
+        let label = match (exercise.direct_fault(digit), fault_keys::classes(digit).next()) {
             (Some(FaultSpec::ForgetfulDisk { .. }), _) => "bad disk",
             (Some(_), _) => "restart",
             (None, Some(class)) => class.title(),
@@ -232,21 +236,21 @@ fn class_rows<'a>(context: &Context<'a>, lesson: &LessonController, width: u16) 
 pub(super) fn key_hints(
     context: &Context<'_>,
     lab: &Lab,
-    lesson: &LessonController,
+    exercise: &ExerciseController,
     attempt: &Attempt,
 ) -> StepHints {
     let hint = |command: Command, label: &str| (context.hints().name(command), label.to_owned());
     let mut needed = Vec::new();
     let mut optional = Vec::new();
 
-    let may_inject = lesson.locked().is_none();
+    let may_inject = exercise.locked().is_none();
     if may_inject && lab.snapshot.nodes.len() > 1 {
-        let target = lab.target_node().map_or_else(String::new, |node| format!(" ({node})"));
+        let target = lab.target_node().map_or_default(|node| format!(" ({node})"));
         let label = context.theme.substitute_names(format!("target{target}")).into_owned();
         needed.push((context.hints().hint(&LEFT_RIGHT), label));
     }
 
-    for offer in &lesson.page.offers {
+    for offer in &exercise.page.offers {
         let Some(command) = command_for(&offer.input) else { continue };
         match hint_priority(&offer.input, attempt.phase) {
             Priority::Needed => needed.push(hint(command, offer.label)),
@@ -265,7 +269,7 @@ pub(super) fn key_hints(
     if attempt.phase == Phase::Missed {
         needed.push(hint(Command::Why, "why"));
     }
-    if lesson.offers(Command::SkipTask) {
+    if exercise.offers(Command::SkipTask) {
         let hints = if attempt.phase == Phase::Playing { &mut optional } else { &mut needed };
         hints.push(hint(Command::SkipTask, "skip task"));
     }

@@ -34,8 +34,8 @@ const GAP: u16 = 3;
 /// The largest block letters are used only if this many rows are spare.
 const ROWS_FOR_HUGE_LETTERS: u16 = 24;
 
-/// Draws the top row: the title and a note on the left, and the speed and the time on the right. The
-/// `headline` of a page without a banner goes before the speed.
+/// Draws the top row: the title and a note on the left, and the speed and the time on the right.
+/// The `headline` of a page without a banner goes before the speed.
 pub(super) fn draw_header(
     view: &View<'_>,
     headline: Option<Row<'_>>,

@@ -90,7 +90,8 @@ pub(in crate::tui) fn handle_action(
     let Some(player) = shown_player(lab) else { return Handled::No };
     let snapshot = Snapshot::of(&View::of(player, lab), theme, size);
 
-    // A clicker sends the paging keys. They work even if a step is selected, as Enter explains that.
+    // A clicker sends the paging keys. They work even if a step is selected, as Enter explains
+    // that.
     let is_page_closed = matches!(player.page, Page::Cascade | Page::Chart);
     let has_story = lab.user_controls_time() && is_page_closed;
     match action {
@@ -206,8 +207,8 @@ fn handle_playback_action(lab: &mut Lab, snapshot: &Snapshot, action: Command) -
     }
 }
 
-/// Goes to the story's next stop, or says that there is none. A stop that is too long for the screen
-/// is scrolled to its end first.
+/// Goes to the story's next stop, or says that there is none. A stop that is too long for the
+/// screen is scrolled to its end first.
 fn continue_story(lab: &mut Lab, snapshot: &Snapshot) -> Handled {
     let Some(player) = lab.incident.shown_mut() else { return Handled::No };
     if player.scroll < snapshot.hidden_rows {

@@ -2,8 +2,8 @@
 //! chain of events from fault to failure (the cascade) and a chart of successful requests. The
 //! incident file defines how each is derived from the run.
 //!
-//! The replay, talks and lessons share this view. `IncidentPlayer` holds what the user has selected and
-//! does the background work; `input` handles keys; the other files draw.
+//! The replay, talks and lessons share this view. `IncidentPlayer` holds what the user has selected
+//! and does the background work; `input` handles keys; the other files draw.
 
 mod banner;
 mod cascade_tree;

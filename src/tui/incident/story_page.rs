@@ -1,8 +1,8 @@
 //! Draws an incident as a *story*: a playback that explains a real outage one sentence at a time.
 //!
 //! From the top, the page has a banner with the system's status, the current sentence beneath its
-//! label, the map (the system diagram), the cascade so far as a tree, and a chart. The last page has
-//! the whole tree and the conclusions in place of the sentence and the map.
+//! label, the map (the system diagram), the cascade so far as a tree, and a chart. The last page
+//! has the whole tree and the conclusions in place of the sentence and the map.
 //!
 //! A `Step` is an event of the outage, and a `Line` identifies a sentence. The run on screen is
 //! either the unchanged *baseline*, or a *what-if* with changes.
@@ -30,7 +30,8 @@ const AREA_MIN: Size = Size::new(74, 20);
 pub(in crate::tui) const STORY_HEIGHT_MIN: u16 = AREA_MIN.height + 1;
 
 const CHART_ROWS_MAX: u16 = 14;
-/// A chart or a tree that the page can do without must leave this many rows for the banner and gaps.
+/// A chart or a tree that the page can do without must leave this many rows for the banner and
+/// gaps.
 const ROWS_FOR_BANNER: u16 = 6;
 /// The fewest rows in which a tree is drawn, with its heading.
 const TREE_ROWS_MIN: u16 = 4;

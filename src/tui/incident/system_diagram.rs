@@ -288,7 +288,8 @@ impl<'a> SystemDiagram<'a> {
         }
     }
 
-    /// Returns the offset of the middle of an element, unless it is left out or the diagram is a list.
+    /// Returns the offset of the middle of an element, unless it is left out or the diagram is a
+    /// list.
     pub fn middle_of(&self, label: &str) -> Option<u16> {
         let index = self.elements.iter().position(|element| element.label() == label)?;
         let widths = self.widths.as_ref()?;

@@ -279,6 +279,7 @@ impl Command {
     pub const PAGE_DOWN: Command = Command::Page(Arrow::Down);
 
     /// Returns the common command that a former one stands for, or else the command itself.
+    #[must_use]
     pub const fn current(self) -> Command {
         match self {
             Command::Former(Former::Undo) => Command::StepBack,

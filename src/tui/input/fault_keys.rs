@@ -67,6 +67,7 @@ pub(crate) fn offered_variant(
 }
 
 /// Finds a fault variant by the digit key of its failure class and its letter key.
+#[cfg(test)]
 pub fn variant(digit: char, letter: char) -> Option<&'static Variant> {
     variants(digit).find(|variant| variant.letter == letter)
 }

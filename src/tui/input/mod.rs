@@ -47,15 +47,3 @@ const EVENTS_MAX: usize = 4_096;
 /// is busy, so the time tells typed keys from pasted ones however late they are handled.
 #[cfg(feature = "terminal")]
 pub(crate) type TimedEvent = (std::time::Instant, crossterm::event::Event);
-
-#[cfg(feature = "terminal")]
-impl Input {
-    /// Waits for events and appends all that are available. Appends none if the terminal has
-    /// closed.
-    pub async fn next(&mut self, events: &mut Vec<crossterm::event::Event>) -> usize {
-        let mut timed = Vec::new();
-        let count = self.next_timed(&mut timed).await;
-        events.extend(timed.into_iter().map(|(_, event)| event));
-        count
-    }
-}

@@ -9,7 +9,7 @@
 
 use super::Lab;
 use super::attempt::{Attempt, Phase};
-use super::lesson_controller::LessonController;
+use super::exercise_controller::ExerciseController;
 use crate::faults;
 use crate::lab::Session;
 use crate::lab::assessment::Assessment;
@@ -94,7 +94,7 @@ impl Lab {
         let run = Assessment::with_scene(&self.session, &self.snapshot);
         let Some(latest) = run.faults.last() else { return String::new() };
         // The first task comes before terms such as error and failure are taught.
-        if self.controlling_exercise().is_some_and(LessonController::is_first_task) {
+        if self.controlling_exercise().is_some_and(ExerciseController::is_first_task) {
             return String::new();
         }
 
@@ -115,7 +115,7 @@ impl Lab {
     }
 }
 
-impl LessonController {
+impl ExerciseController {
     /// Replaces the tutor's page, which would give the result before the learner has seen the run.
     pub(super) fn write_attempt(&mut self, session: &Session) {
         let Some(attempt) = self.attempt() else { return };

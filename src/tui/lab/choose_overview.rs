@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::comparison_run::ComparisonView;
-use super::lesson_controller::LessonController;
+use super::exercise_controller::ExerciseController;
 use super::{Lab, TalkRuns};
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::lessons::format::diagrams_and_metrics::Picture;
@@ -18,7 +18,7 @@ use crate::oracles::client_harm::Period;
 use crate::sim::{Address, Instant, Span, WorldSnapshot};
 use crate::tui::overview;
 use crate::tui::overview::contrast::{Contrast, Runs};
-use crate::tui::overview::lesson_figure::{Figure, Panel};
+use crate::tui::overview::exercise_figure::{Figure, Panel};
 use crate::tui::overview::side_by_side::Lane;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::talk_slides::caption::Card;
@@ -290,7 +290,7 @@ fn shows_run(card: &Card) -> bool {
 /// Builds the diagram for a lesson's current step and passes it to `use_figure`.
 pub(crate) fn with_figure<T>(
     lab: &Lab,
-    lesson: &LessonController,
+    lesson: &ExerciseController,
     run: RunView<'_>,
     use_figure: impl FnOnce(&Figure<'_>) -> T,
 ) -> T {
@@ -332,7 +332,7 @@ struct FigureRuns<'a> {
 
 fn figure_runs<'a>(
     lab: &'a Lab,
-    lesson: &'a LessonController,
+    lesson: &'a ExerciseController,
     scene: &WorldSnapshot,
 ) -> FigureRuns<'a> {
     let observer = lab.current_observer();
@@ -363,7 +363,7 @@ fn figure_runs<'a>(
 }
 
 /// Returns the start and the end of the time axis in a figure's charts.
-fn chart_period(lab: &Lab, lesson: &LessonController, now: Instant) -> Period {
+fn chart_period(lab: &Lab, lesson: &ExerciseController, now: Instant) -> Period {
     let start = lesson.tutor().period_start();
     let end = lesson.tutor().due().unwrap_or(now);
     let min_length = if lab.attempt().is_some() { TASK_PERIOD } else { Span::secs(1) };

@@ -134,7 +134,7 @@ impl Lab {
         while !has_arrived && !out_of_time() {
             has_arrived = self.advance_slice(target, STEPS_PER_SLICE);
         }
-        if self.is_paused_by_lesson() || self.is_over() {
+        if self.is_paused_by_exercise() || self.is_over() {
             self.running = false;
         }
 

@@ -22,11 +22,6 @@ pub struct ComparisonView {
 }
 
 impl ComparisonView {
-    /// Starts a copy of `run` with one change. Returns `None` if the change cannot be applied.
-    pub fn begin(variant: &RunVariant, run: &Session) -> Option<ComparisonView> {
-        Some(ComparisonView::of(variant.begin(run)?, variant))
-    }
-
     pub(super) fn of(run: ComparisonRun, variant: &RunVariant) -> ComparisonView {
         let snapshot = run.session.snapshot();
         let faults = run.session.faults();

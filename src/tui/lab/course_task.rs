@@ -8,13 +8,13 @@ use std::sync::LazyLock;
 
 use super::Lab;
 use super::attempt::Phase;
-use super::lesson_controller::LessonController;
+use super::exercise_controller::ExerciseController;
 use crate::faults::{self, FaultSpec, Variant};
 use crate::lab::Session;
 use crate::lab::assessment::properties;
 use crate::lessons::course::picture::Picture;
-use crate::lessons::course::{self, CourseLesson, film};
-use crate::lessons::format::{LessonStep, Move, Task};
+use crate::lessons::course::{self, Lesson, film};
+use crate::lessons::format::{ExerciseStep, Move, Task};
 use crate::lessons::{self, GUIDED_CASE, LESSONS, Predicate, TASKS};
 use crate::oncall::Class;
 use crate::oncall::course::classes_taught;
@@ -47,7 +47,7 @@ fn solution_faults(task: &Task) -> Vec<&FaultSpec> {
 
 /// Returns the frames of the first task's run since `start`, in the picture of the first lesson.
 pub(super) fn first_frames(session: &Session, start: Instant) -> Vec<Picture> {
-    static FIRST_LESSON: LazyLock<Option<CourseLesson>> = LazyLock::new(|| {
+    static FIRST_LESSON: LazyLock<Option<Lesson>> = LazyLock::new(|| {
         let (name, text) = LESSONS[0];
         course::read(name, text).ok()
     });
@@ -61,7 +61,7 @@ pub(super) fn first_frames(session: &Session, start: Instant) -> Vec<Picture> {
     film::record(lesson, &step, session, start)
 }
 
-impl LessonController {
+impl ExerciseController {
     /// Returns the index of the lesson that offers this exercise. A user's own is named by its
     /// path, so it has none.
     fn lesson_index_in_course(&self) -> Option<usize> {
@@ -78,11 +78,11 @@ impl LessonController {
         self.lesson_index_in_course()?;
         let tutor = self.tutor();
         let task_index = match tutor.current_step() {
-            LessonStep::Explain(_) => tutor.step_index().checked_sub(1)?,
+            ExerciseStep::Explain(_) => tutor.step_index().checked_sub(1)?,
             _ => tutor.step_index(),
         };
-        match &tutor.lesson().steps()[task_index] {
-            LessonStep::Do(task) => Some((task_index, task)),
+        match &tutor.exercise().steps()[task_index] {
+            ExerciseStep::Do(task) => Some((task_index, task)),
             _ => None,
         }
     }
@@ -90,8 +90,8 @@ impl LessonController {
     /// Returns the text of the step that explains the current task, if one does.
     pub(crate) fn task_explanation(&self) -> Option<&str> {
         let (index, _) = self.course_task()?;
-        match self.tutor().lesson().steps().get(index + 1)? {
-            LessonStep::Explain(explain) => Some(&explain.text),
+        match self.tutor().exercise().steps().get(index + 1)? {
+            ExerciseStep::Explain(explain) => Some(&explain.text),
             _ => None,
         }
     }
@@ -99,7 +99,7 @@ impl LessonController {
     /// Returns the premise of the next task, which is its text without the last paragraph.
     pub(super) fn next_premise(&self) -> Option<&str> {
         let (index, _) = self.course_task()?;
-        let LessonStep::Do(next) = self.tutor().lesson().steps().get(index + 1)? else {
+        let ExerciseStep::Do(next) = self.tutor().exercise().steps().get(index + 1)? else {
             return None;
         };
         next.task.rsplit_once("\n\n").map(|(premise, _)| premise)
@@ -168,7 +168,7 @@ impl Lab {
     pub(crate) fn select_goal_finding(&mut self) {
         let Some(finding) = self.goal_finding() else { return };
         let is_first_task =
-            self.controlling_exercise().is_some_and(LessonController::is_first_task);
+            self.controlling_exercise().is_some_and(ExerciseController::is_first_task);
         // An overload is metastable only once it outlasts its fault, and the narration ends sooner.
         let is_metastable = properties::is(finding, &[&metastable::KIND]);
         let has_events = !self.subject().steps().is_empty();

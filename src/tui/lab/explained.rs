@@ -23,7 +23,7 @@ pub(crate) struct Explained {
     pub diagrams: Vec<Option<Diagram>>,
 }
 
-/// The state of the explanation screen, apart from the released `Lab::explanations`.
+/// The state of the explanation screen, whose causal chains are in `Lab::explanations`.
 #[derive(Debug, Default)]
 pub(crate) struct Explanations {
     pub cursor: WhyCursor,
@@ -31,13 +31,13 @@ pub(crate) struct Explanations {
     /// Whether the screen is to be opened again, once the run or its walkthrough has got far
     /// enough.
     pub is_waiting: bool,
-    /// The short explanation of each of `chains`.
+    /// The short explanation of each chain.
     pub briefs: Vec<Explained>,
     /// Whether the run was playing when the explanation was opened.
     pub resumes: bool,
     /// Whether the user has asked for the fix before it was found.
     pub wants_fix: bool,
-    /// The moment that `chains` are about: its time, and the digest of the run up to it.
+    /// The moment that the chains are about: its time, and the digest of the run up to it.
     pub moment: Option<(Instant, u64)>,
     /// Set when the user jumps to an event from the explanation panel, so that they can jump back.
     pub jump: Option<Jump>,

@@ -214,7 +214,7 @@ impl Lab {
                 awaits_leader
                     .then_some("There is no leader yet. The fault applies to the next one.")
             }
-            Target::Node(node) if is_gray && status == FaultStatus::Dormant => {
+            Target::Node(node) if is_gray && status == FaultStatus::Latent => {
                 let is_idle = !self.recently_requested_nodes().contains(node);
                 is_idle.then_some("The fault is latent until a client sends this node a request.")
             }

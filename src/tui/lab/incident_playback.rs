@@ -18,8 +18,8 @@ use crate::tui::views::view_inputs::Selection;
 const LAG_MAX: usize = 10;
 
 impl Lab {
-    /// Returns whether an incident's story is in front, and not a page that the user has opened over
-    /// it or a selected step.
+    /// Returns whether an incident's story is in front, and not a page that the user has opened
+    /// over it or a selected step.
     pub(in crate::tui) fn is_telling_story(&self) -> bool {
         let Some(player) = self.incident.shown() else { return false };
         let is_story_page = matches!(player.page, Page::Cascade | Page::Chart);

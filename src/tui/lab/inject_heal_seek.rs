@@ -1,8 +1,7 @@
 //! User commands on a run: injecting and healing faults, toggling switches and seeking.
 //!
 //! These commands also notify the current lesson, talk or comparison, so code outside `tui::lab`
-//! must change the run only through methods of `Lab`. The field `Lab::session` is part of the
-//! public API and cannot be made private, so Clippy's `disallowed_fields` lint enforces this rule.
+//! changes the run only through methods of `Lab`.
 
 use super::Lab;
 use super::waiting::Wait;
@@ -36,7 +35,7 @@ impl Lab {
 
     /// Applies a user command to the run. Returns the name of the new branch, if the command
     /// created one.
-    pub(in crate::tui) fn apply(&mut self, command: RunCommand) -> Option<String> {
+    pub fn apply(&mut self, command: RunCommand) -> Option<String> {
         self.take_over_from_talk(&command);
         self.note_command(&command);
 
@@ -294,6 +293,7 @@ impl Lab {
 
     /// Advances to the next milestone (an election, fault, error or failure), simulating further if
     /// none is known yet. Returns whether one was found.
+    #[cfg(test)]
     pub fn next_milestone(&mut self) -> bool {
         self.next_milestone_unless_stopped(&Meter::default()) == Some(true)
     }

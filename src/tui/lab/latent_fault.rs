@@ -39,7 +39,7 @@ impl Lab {
     fn latent_fault(&self) -> Option<LatentFault<'_>> {
         let (fault, status) =
             self.faults.iter().rfind(|(_, status)| *status != FaultStatus::Healed)?;
-        if *status != FaultStatus::Dormant {
+        if *status != FaultStatus::Latent {
             return None;
         }
         let targets = self.session.targets_of(fault.id)?;

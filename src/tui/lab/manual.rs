@@ -30,8 +30,8 @@ pub(in crate::tui) struct ManualState {
     pub scroll: isize,
     /// Whether the latest action was to deliver one message of a script's line.
     pub is_single_step: bool,
-    /// Whether the clock has just been started for a user who left a slide. In earlier releases
-    /// they did that themselves, with the key that would now stop it.
+    /// Whether the clock has just been started for a user who left a slide. They may press
+    /// the key for running out of habit, which must not stop it.
     pub(super) was_just_started: bool,
     pub(super) history: Vec<UndoPoint>,
     /// The wall-clock time that playback has yet to spend on messages.

@@ -18,6 +18,7 @@ mod comparison_result;
 pub mod comparison_run;
 mod course_task;
 mod evidence;
+pub mod exercise_controller;
 pub(crate) mod explained;
 mod fault_targeting;
 mod follower;
@@ -29,7 +30,6 @@ pub(crate) mod incident_player;
 mod inject_heal_seek;
 mod lab_experiments;
 mod latent_fault;
-pub mod lesson_controller;
 pub(crate) mod lesson_ending;
 mod manual;
 mod narrator;
@@ -79,9 +79,9 @@ use crate::narration::subject::Subject;
 use crate::oracles::{Finding, Signal};
 use crate::sim::{Address, EventId, Instant, Span, WorldSnapshot};
 use crate::talks::homework_grading;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::lab::explained::Explanations;
 use crate::tui::lab::incident_player::{IncidentMode, IncidentPlayer};
-use crate::tui::lab::lesson_controller::LessonController;
 
 /// Playback stops after this many trace records, because record IDs have 32 bits.
 const RECORDS_MAX: u32 = 4_000_000_000;
@@ -93,8 +93,8 @@ const MESSAGE_LINGER_MAX: Span = Span::millis(600);
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each says one thing of what is shown")]
 pub struct Lab {
-    /// The simulation session. Modify it only through the methods of `Lab`.
-    pub session: Session,
+    /// Private, because a lesson, talk or comparison must hear of each change.
+    session: Session,
     /// The run's display name.
     pub name: String,
     /// Whether playback is running.
@@ -158,7 +158,7 @@ pub struct Lab {
     /// what-ifs).
     pub what_ifs: Vec<String>,
     /// The lesson that controls the run, if any.
-    pub exercise: Option<Box<LessonController>>,
+    pub exercise: Option<Box<ExerciseController>>,
     /// The times between which a talk (a prepared presentation) plays this run, if one opened it.
     pub talk_bounds: Option<PlaybackBounds>,
     /// The state of the incident view, if the run models a real-world incident.
@@ -277,6 +277,12 @@ impl Lab {
         &self.session
     }
 
+    /// Simulates up to `until` without playing, as `Session::advance_to` does. Tests and
+    /// screenshots use this to reach a moment.
+    pub fn simulate_to(&mut self, until: Instant, steps_max: u64) -> bool {
+        self.session.advance_to(until, steps_max)
+    }
+
     /// Shows the run in the incident view, paused.
     pub(super) fn show_as_incident(&mut self, incident: &'static Incident) {
         // `Lab::new` has usually created the player already. Keep it, because creating one tries
@@ -336,7 +342,7 @@ impl Lab {
     }
 
     pub(super) fn toggle_running(&mut self) {
-        self.running = !self.running;
+        self.running.toggle();
         if self.running {
             self.event = None;
             self.scroll = 0;
@@ -386,7 +392,7 @@ impl Lab {
     }
 
     /// Returns whether the lesson has paused the run to wait for the learner.
-    pub fn is_paused_by_lesson(&self) -> bool {
+    pub fn is_paused_by_exercise(&self) -> bool {
         self.exercise.as_deref().is_some_and(|exercise| !exercise.lets_time_run())
     }
 

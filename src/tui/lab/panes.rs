@@ -99,7 +99,7 @@ impl Lab {
     }
 
     pub(crate) fn toggle_details(&mut self) {
-        self.shows_detail_panes = !self.shows_detail_panes;
+        self.shows_detail_panes.toggle();
         self.zoomed = false;
         self.is_inspecting = false;
         self.focus = Pane::Grid;

@@ -288,20 +288,6 @@ impl PlaybackSpeed {
         self.behind = behind;
     }
 
-    /// Formats the speed for runs in which a virtual second represents a minute: `1 minute per
-    /// second`.
-    pub fn minutes(&self) -> String {
-        let ratio = SPEEDS[self.chosen];
-        let measured = self.measured / 1_000;
-        let minutes_per_second =
-            if self.behind && measured > 0 { measured } else { ratio.simulated / ratio.real };
-        match minutes_per_second {
-            0 => format!("1 minute per {} seconds", ratio.real),
-            1 => "1 minute per second".to_owned(),
-            many => format!("{many} minutes per second"),
-        }
-    }
-
     /// Formats the speed: `1/10 of real time`, `full speed, 212 times real time`.
     pub fn describe(&self) -> String {
         let shows_measured = self.behind && self.measured > 0 && !self.is_in_shot;
@@ -391,14 +377,6 @@ mod tests {
             frames += 1;
         }
         assert!(frames * 33_000 <= AUDIENCE_WAIT_US, "{frames} frames");
-    }
-
-    #[test]
-    fn incident_speed_is_shown_in_minutes_per_second() {
-        let mut pace = PlaybackSpeed::automatic(REAL_TIME);
-        assert_eq!(pace.minutes(), "1 minute per second");
-        pace.faster();
-        assert_eq!(pace.minutes(), "2 minutes per second");
     }
 
     #[test]

@@ -203,7 +203,7 @@ impl Recap {
         let is_latent = run.session.fault_history(fault.id).activated.is_none();
         if is_latent {
             let text =
-                fault_descriptions::describe_with_status(run.session, fault, FaultStatus::Dormant);
+                fault_descriptions::describe_with_status(run.session, fault, FaultStatus::Latent);
             self.add(Link::Fault, &format!("{text} ({})", fault.id), fault.at);
             return;
         }

@@ -71,12 +71,6 @@ impl RemedySearch {
         self.fix_candidates.progress()
     }
 
-    /// Returns the progress of the reruns that estimate the failure's probability, once they have
-    /// started.
-    pub fn futures(&self) -> Option<Progress> {
-        self.probability.as_ref().map(FailureProbability::progress)
-    }
-
     /// Returns whether all candidate fixes have been tested.
     pub fn has_tested_all_fixes(&self) -> bool {
         self.progress().is_complete()
@@ -159,12 +153,6 @@ impl RemedySearch {
         let best = remedies.iter().find(|remedy| remedy.is_apt && remedy.outcome <= Outcome::Less);
         self.is_partial = best.is_some_and(|remedy| remedy.outcome == Outcome::Less);
         self.best = best.map(|remedy| remedy.change.clone());
-    }
-
-    /// Opens a new run of the same scenario with the most effective change applied.
-    pub fn open(&self) -> Option<(Session, &Change)> {
-        let best = self.best.as_ref()?;
-        Some((self.fix_candidates.open(best)?, best))
     }
 }
 

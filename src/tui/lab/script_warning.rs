@@ -76,7 +76,7 @@ fn fires_node_timer(sentence: &Sentence) -> bool {
 }
 
 fn sentence_of_line(director: &Director, line: usize) -> Option<&Sentence> {
-    director.begun.iter().find(|(cue, _)| cue.line == line).map(|(cue, _)| &cue.sentence)
+    director.begun.iter().find(|(cue, _)| cue.index == line).map(|(cue, _)| &cue.sentence)
 }
 
 fn idle_sentences(director: &Director) -> Vec<&Sentence> {

@@ -157,6 +157,6 @@ fn describe_finding(
         Severity::Stall => (StyleRole::Failure, "Liveness violation"),
     };
     let names = display_names::for_property(property);
-    let class = names.class.map_or_else(String::new, |class| format!(" ({})", class.title()));
+    let class = names.class.map_or_default(|class| format!(" ({})", class.title()));
     StatusLine::styled(style, format!("{word}: {}{class}. {message}", names.violation))
 }

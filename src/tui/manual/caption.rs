@@ -66,7 +66,7 @@ fn authored_caption(lab: &Lab, director: &Director) -> Option<String> {
 
     let text = current_cues
         .iter()
-        .filter_map(|(cue, _)| lines.get(cue.line))
+        .filter_map(|(cue, _)| lines.get(cue.index))
         .map(|line| line.caption)
         .filter(|caption| !caption.is_empty())
         .join(" ");
@@ -80,14 +80,14 @@ fn authored_caption(lab: &Lab, director: &Director) -> Option<String> {
 /// Returns whether the latest line is a rule that has not acted yet.
 fn is_latest_rule_waiting(director: &Director) -> bool {
     let Some((cue, _)) = director.begun.last() else { return false };
-    cue.sentence.is_rule() && director.idle_lines().any(|(line, _)| line == cue.line)
+    cue.sentence.is_rule() && director.idle_lines().any(|(line, _)| line == cue.index)
 }
 
 /// Names the first line of the latest action that had nothing to act on, if there is one.
 fn no_effect_note(lab: &Lab, director: &Director) -> Option<String> {
     let action_start = lab.action_start();
     let (cue, _) = director.begun.iter().find(|(cue, first_record)| {
-        *first_record >= action_start && director.misses.iter().any(|(line, _)| *line == cue.line)
+        *first_record >= action_start && director.misses.iter().any(|(line, _)| *line == cue.index)
     })?;
     Some(format!("\"{}\" does nothing in this run.", cue.sentence))
 }

@@ -272,7 +272,8 @@ fn a_link_opens_a_case_and_dealing_shows_progress() {
     assert!(state.is_busy() && screen(&mut state, (80, 24)) != before);
 }
 
-/// Compares the error rates of each pair of instances, as a learner would on the first and last dashboard.
+/// Compares the error rates of each pair of instances, as a learner would on the first and last
+/// dashboard.
 fn has_unexplained_standout(debrief: &Debrief, report: &Report) -> bool {
     let system = debrief.telemetry.system;
     let faulty: Vec<_> =

@@ -142,16 +142,6 @@ fn draw_layout(theme: &Theme, layout: &Layout, scroll: usize, area: Rect, buf: &
     draw_rows(&rows[window.range()], area, &mut Canvas { buf, theme, area });
 }
 
-/// Returns the help text as lines of at most `width` columns, each with its main style.
-pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
-    let mut lines = Vec::new();
-    for row in rows(context, &screen_keys::of(context), width) {
-        let style = row.last().map_or(StyleRole::Text, |(style, _)| *style);
-        lines.push((style, spans::plain(&row)));
-    }
-    lines
-}
-
 /// Lays out the whole help.
 fn rows(context: &Context<'_>, sections: &[HelpSection], width: usize) -> Vec<Spans> {
     let page_height = page_height(context.size);
@@ -304,15 +294,22 @@ fn rebinding_help(context: &Context<'_>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tui::app::controllers::help_text::lines;
     use crate::tui::app::state::State;
     use crate::tui::screen_context::startup_options::{Options, Start};
+
+    fn lines(state: &State, width: usize) -> Vec<String> {
+        let context = state.context();
+        rows(&context, &screen_keys::of(&context), width)
+            .iter()
+            .map(|row| spans::plain(row))
+            .collect()
+    }
 
     #[test]
     fn help_names_every_action_with_its_keys() {
         let mut state = State::new(Start::Home, Options::default());
         state.open_first_run();
-        let text: Vec<String> = lines(&state, 200).into_iter().map(|(_, line)| line).collect();
+        let text: Vec<String> = lines(&state, 200);
         for entry in crate::tui::app::commands::lab::LAB.iter().filter(|it| it.command.is_of_lab())
         {
             let key = state.keymap.key(entry.command);
@@ -331,6 +328,6 @@ mod tests {
         let text = rebinding_help(&state.context()).expect("there is a file");
         assert!(text.starts_with("To change keys, edit /my/keys.ron."), "{text}");
         let example = &text[text.find('{').expect("it begins")..=text.find('}').expect("it ends")];
-        assert_eq!(crate::tui::input::keymap::Keymap::default().take("help", example), []);
+        assert_eq!(crate::tui::input::keymap::Keymap::default().apply_file("help", example), []);
     }
 }

@@ -9,7 +9,7 @@ use crate::english;
 use crate::tui::input::command::TalkAction;
 use crate::tui::input::command::{ARROWS, CLASSES, Command, Scope};
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
@@ -63,7 +63,7 @@ fn slide_offers() -> Vec<Offer> {
     offers
 }
 
-fn exercise_section(context: &Context<'_>, lab: &Lab, lesson: &LessonController) -> HelpSection {
+fn exercise_section(context: &Context<'_>, lab: &Lab, lesson: &ExerciseController) -> HelpSection {
     let mut items = Vec::new();
     // Offer fault injection unless the lesson blocks the user's commands.
     if lesson.locked().is_none() {

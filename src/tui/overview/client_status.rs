@@ -14,11 +14,12 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::incidents;
 use crate::lab::MilestoneEvent;
+use crate::lab::assessment::WAITING_MIN;
 use crate::lab::session::request_log::Status;
 use crate::lab::text::fault_descriptions::names;
 use crate::oracles::Operation;
 use crate::sim::{Address, EventId, NodeSnapshot, Op, Span};
-use crate::tui::overview::summary::{RunSummary, SHORT as NOTICEABLE_WAIT, request_history};
+use crate::tui::overview::summary::{RunSummary, request_history};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_glyphs::{format_duration, format_over_bound};
@@ -114,7 +115,7 @@ pub(super) fn shown_request<'a>(
     }
 
     let oldest_open = oldest_open_request(summary, client);
-    if oldest_open.is_some_and(|request| summary.ago(request.called_at) > NOTICEABLE_WAIT) {
+    if oldest_open.is_some_and(|request| summary.ago(request.called_at) > WAITING_MIN) {
         return oldest_open;
     }
     history.recent().rev().find(|request| is_from(request, client)).or(oldest_open)

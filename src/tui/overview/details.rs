@@ -159,18 +159,6 @@ pub fn draw(
     Details { run, blames: Blames::new(), zoomed: None }.draw(options, area, buf, hits);
 }
 
-/// Draws a single pane over the whole area below the title bar.
-pub fn draw_one(
-    pane: Pane,
-    run: &RunView<'_>,
-    options: &ViewOptions<'_>,
-    area: Rect,
-    buf: &mut Buffer,
-    hits: &mut Vec<Hit>,
-) {
-    Details { run, blames: Blames::new(), zoomed: Some(pane) }.draw(options, area, buf, hits);
-}
-
 /// The input of the details view.
 pub(crate) struct Details<'a> {
     pub run: &'a RunView<'a>,

@@ -139,21 +139,6 @@ fn describe_event(session: &Session, id: EventId) -> Option<String> {
     Some(session.rename(&text))
 }
 
-/// Draws runs side by side over the whole area, with `text` as the caption.
-pub fn draw(
-    lanes: &[Lane<'_>],
-    text: &str,
-    options: &ViewOptions<'_>,
-    controls: &Controls<'_>,
-    area: Rect,
-    buf: &mut Buffer,
-    hits: &mut Vec<Hit>,
-) {
-    let summaries = summarise(lanes);
-    let runs = Runs { lanes, summaries: &summaries, caption: text };
-    draw_with_buttons(&runs, options, controls, area, buf, hits);
-}
-
 fn summarise<'a>(lanes: &'a [Lane<'a>]) -> Vec<RunSummary<'a>> {
     lanes.iter().map(|lane| RunSummary::read(&lane.view)).collect()
 }

@@ -4,9 +4,9 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::exercise_figure::Figure;
 use super::heading::Heading;
 use super::headline::layout::ExtraText;
-use super::lesson_figure::Figure;
 use super::summary::RunSummary;
 use super::{Controls, lane_chart};
 use crate::tui::views::view_inputs::{Hit, ViewOptions};

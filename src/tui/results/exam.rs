@@ -13,7 +13,7 @@ use super::missed_case::MissedCase;
 use super::missed_decision::MissedDecision;
 use super::{Section, draw_frame, draw_sections, read_aloud};
 use crate::english;
-use crate::lessons::format::LessonStep;
+use crate::lessons::format::ExerciseStep;
 use crate::lessons::progress::Answer;
 use crate::lessons::tutor::Halves;
 use crate::lessons::tutor::Score;
@@ -40,7 +40,7 @@ enum Mistake {
     /// An on-call case, and the class that the learner named.
     Case(CaseNumber, Class),
     /// A design decision.
-    Decision(Box<LessonStep>),
+    Decision(Box<ExerciseStep>),
 }
 
 #[derive(Debug)]
@@ -163,7 +163,7 @@ impl ExamResult {
         }
         // The exam is a lesson whose last step may have a closing message. Repeat that message
         // here.
-        if let Some(LessonStep::End(end)) = self.exam.exam().steps().last()
+        if let Some(ExerciseStep::End(end)) = self.exam.exam().steps().last()
             && let Some(takeaway) = &end.takeaway
         {
             sections.push(Section::single("Remember", takeaway.clone()));

@@ -11,7 +11,7 @@ use crate::lessons::page_content::Block;
 use crate::lessons::tutor::marked_exam::MarkedQuestion;
 use crate::tui::exercise;
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
@@ -33,7 +33,7 @@ impl MissedDecision {
         }
 
         let mut lab = Box::new(Lab::new(session, EXAM.to_owned()));
-        lab.exercise = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor)));
+        lab.exercise = Some(Box::new(ExerciseController::new(EXAM.to_owned(), tutor)));
         lab.reset_view();
         if let Some(lesson) = lab.exercise.as_deref_mut() {
             lesson.page.blocks = feedback;

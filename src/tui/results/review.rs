@@ -9,7 +9,7 @@ use super::{Section, draw_frame, draw_sections, read_aloud};
 use crate::english;
 use crate::lessons;
 use crate::tui::input::command::{Command, Scope};
-use crate::tui::lab::lesson_controller::ReviewAnswer;
+use crate::tui::lab::exercise_controller::ReviewAnswer;
 use crate::tui::page;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen};

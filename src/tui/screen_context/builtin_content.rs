@@ -233,7 +233,8 @@ fn unknown_run_message(argument: &str) -> String {
 }
 
 impl Start {
-    /// Opens the text of a scenario or replay file. A scenario uses the seed that it was saved with.
+    /// Opens the text of a scenario or replay file. A scenario uses the seed that it was saved
+    /// with.
     ///
     /// # Errors
     /// Fails if the text is invalid, or if a saved run cannot be replayed.
@@ -250,7 +251,7 @@ impl Start {
             RunSource::Scenario(name, described) => {
                 let default_seed =
                     incidents::of(&described.scenario).map_or(SEED, |incident| incident.seed);
-                Start::Described { described, seed: seed.unwrap_or(default_seed), name }
+                Start::ScenarioFile { file: described, seed: seed.unwrap_or(default_seed), name }
             }
             RunSource::Replay(replay) => {
                 let name = replay.name().unwrap_or("replay").to_owned();

@@ -129,7 +129,8 @@ impl<'a, 'b> Frame<'a, 'b> {
         hints.filter(|(key, _)| !key.is_empty()).collect()
     }
 
-    /// Appends the `needed` keys to `first`, then the common ones, and the `optional` ones that fit.
+    /// Appends the `needed` keys to `first`, then the common ones, and the `optional` ones that
+    /// fit.
     pub fn footer(
         &self,
         first: Row<'a>,

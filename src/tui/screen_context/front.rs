@@ -3,7 +3,7 @@
 use crate::tui::incident;
 use crate::tui::input::command::Scope;
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::screen_context::screen::{Commands, Screen};
 use crate::tui::talk::presenter::Presenter;
 
@@ -17,8 +17,8 @@ pub(crate) enum Front<'a> {
     Screen(&'a dyn Screen),
     /// The explanation of a run's failure, which `w` opens.
     Explanation(&'a Lab),
-    /// An exercise, a review, the exam, or a lesson of an older format.
-    Exercise(&'a Lab, &'a LessonController),
+    /// An exercise, a review or the exam.
+    Exercise(&'a Lab, &'a ExerciseController),
     /// A step of a talk, until the speaker experiments with its run.
     Slide(&'a Lab, &'a Presenter),
     /// A run whose clock is stopped, so that the user decides what happens to each message.

@@ -44,8 +44,8 @@ pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a>
     }
 }
 
-/// Lists the keys that fit into the footer. In an older talk, the slide's number follows them, as
-/// a hint that has no label.
+/// Lists the keys that fit into the footer. On a slide that shows the overview, its number follows
+/// them, as a hint that has no label.
 fn fitting_keys(context: &Context<'_>, lab: &Lab, slide_counter: Option<String>) -> Vec<KeyHint> {
     let (screen_width, _) = context.size;
     let margins = 2;

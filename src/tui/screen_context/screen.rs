@@ -36,7 +36,6 @@ impl Offer {
 
     /// Offers a command with the description from its definition.
     pub fn of(command: Command, label: &'static str) -> Offer {
-        let command = command;
         Offer::new(&[command], label, command.definition().description)
     }
 }

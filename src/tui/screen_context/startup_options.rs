@@ -23,9 +23,9 @@ pub enum Start {
     },
     /// A new run of a scenario file. The file may also suggest changes to compare side by side
     /// (what-ifs).
-    Described {
+    ScenarioFile {
         /// The parsed scenario file.
-        described: Box<ScenarioFile>,
+        file: Box<ScenarioFile>,
         seed: u64,
         /// The run's display name.
         name: String,

@@ -35,11 +35,12 @@ impl Presenter {
         if self.is_at_title() {
             return Some(self.title_card());
         }
-        let is_finished = self.is_at_step_end() && !is_playing_to_stop(lab);
+        let is_finished = self.is_at_slide_end() && !is_playing_to_stop(lab);
         Some(self.step_card(is_finished))
     }
 
-    /// Builds the title slide. A cast introduces its own terms, so they are defined only before an excerpt.
+    /// Builds the title slide. A cast introduces its own terms, so they are defined only before an
+    /// excerpt.
     fn title_card(&self) -> Card {
         let mut rows = Vec::new();
         if !self.shows_cast() {
@@ -56,14 +57,14 @@ impl Presenter {
         Card { statement: self.talk.goal.clone(), page: Some(page), ..Card::default() }
     }
 
-    /// Builds the caption of the current step. `is_finished` is set once the run has played to the
-    /// end of the step. The first case that applies wins: the vote results, the question or interim
-    /// caption, the final caption, or the final caption with a comparison table.
+    /// Builds the caption of the current slide. `is_finished` is set once the run has played to the
+    /// end of the slide. The first case that applies wins: the vote results, the question or
+    /// interim caption, the final caption, or the final caption with a comparison table.
     fn step_card(&self, is_finished: bool) -> Card {
-        let step = self.step();
+        let slide = self.slide();
         let answers = self.answer_options(is_finished);
         if self.mode == TalkMode::Votes
-            && let Some(question) = &step.poll
+            && let Some(question) = &slide.poll
             && let Some(votes) = self.votes()
         {
             let page = Some(Page::Votes(votes.clone()));
@@ -76,33 +77,34 @@ impl Presenter {
         }
 
         if !is_finished {
-            // Until the answer is revealed, show the slide that asks the question (`Page::Question`).
-            // It omits the run's status headline, which would give the answer away.
-            let (text, page) = match &step.poll {
+            // Until the answer is revealed, show the slide that asks the question
+            // (`Page::Question`). It omits the run's status headline, which would give the answer
+            // away.
+            let (text, page) = match &slide.poll {
                 Some(question) => (question.question.clone(), Some(Page::Question)),
                 None => (
-                    step.figure.excerpt().map_or_default(|excerpt| excerpt.meanwhile.clone()),
+                    slide.figure.excerpt().map_or_default(|excerpt| excerpt.meanwhile.clone()),
                     None,
                 ),
             };
             return Card { run: self.run_title(), statement: text, answers, page };
         }
 
-        if step.figure.table_rows().is_empty() {
+        if slide.figure.table_rows().is_empty() {
             return Card {
                 run: self.run_title(),
-                statement: step.caption.clone(),
+                statement: slide.caption.clone(),
                 answers,
                 page: None,
             };
         }
         let page = Some(Page::Table(self.comparison_rows.clone(), self.table_footnote()));
-        Card { run: String::new(), statement: step.caption.clone(), answers, page }
+        Card { run: String::new(), statement: slide.caption.clone(), answers, page }
     }
 
     /// Lists the answers to the current question. Which one is right appears once `is_revealed`.
     fn answer_options(&self, is_revealed: bool) -> Vec<AnswerOption> {
-        let Some(question) = &self.step().poll else { return Vec::new() };
+        let Some(question) = &self.slide().poll else { return Vec::new() };
         let votes = if is_revealed || self.mode == TalkMode::Votes { self.votes() } else { None };
         let mut options = Vec::new();
         for (index, answer) in question.answers.iter().enumerate() {
@@ -154,17 +156,17 @@ impl Presenter {
     /// Returns a note for the audience if the talk's previous position showed a different run.
     fn run_change_note(&self) -> Option<&'static str> {
         // The incident view already says whether it shows the real events or an altered rerun.
-        if self.talk.incident_of(self.step()).is_some() {
+        if self.talk.incident_of(self.slide()).is_some() {
             return None;
         }
 
         let run_name = &self.run()?.name;
         let previous = self.talk.before(self.stop)?;
-        let previous_run = self.talk.run_of(&self.talk.slides[previous.step_index])?;
+        let previous_run = self.talk.run_of(&self.talk.slides[previous.slide])?;
         if previous == TalkPosition::TITLE || previous_run.name == *run_name {
             return None;
         }
-        let is_new = self.talk.excerpts_of(run_name, self.stop.step_index).next().is_none();
+        let is_new = self.talk.excerpts_of(run_name, self.stop.slide).next().is_none();
         Some(if is_new { "A new run, from the start" } else { "Back to an earlier run" })
     }
 }

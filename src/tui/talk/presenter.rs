@@ -1,7 +1,7 @@
-//! Presents a talk: navigation between its steps, the audience's votes and the key hints.
+//! Presents a talk: navigation between its slides, the audience's votes and the key hints.
 //!
 //! A *stop* is a position at which the talk pauses: the title slide, the question at the start of a
-//! step, or the end of a step. `go_to` moves to a stop and sets up the `Lab` that shows it.
+//! slide, or the end of a slide. `go_to` moves to a stop and sets up the `Lab` that shows it.
 //!
 //! A `CastPlayer` supplies the pictures of casts. The other figures are the lab's overview with a
 //! caption. The `caption` module writes the text that the audience sees.
@@ -18,7 +18,7 @@ use crate::lab::{FaultStatus, Origin, Session};
 use crate::lessons::course::format::Member;
 use crate::sim::Address;
 use crate::sim::collections::SmallMap;
-use crate::talks::cast::{CastPlayer, RenderedSlide};
+use crate::talks::cast::{CastPlayer, RenderedCast};
 use crate::talks::{Run, SavedTalk, Slide, Talk, TalkPosition, View, Votes};
 use crate::tui::cast::motion;
 use crate::tui::input::command::TalkAction;
@@ -27,8 +27,8 @@ use crate::tui::lab::{Lab, PlaybackBounds};
 use crate::tui::overview::Picture;
 use crate::tui::overview::talk_slides::Row;
 
-/// The states of the run are kept for this many steps before and after the current one. That covers
-/// a talk file, but a script or a saved run can have thousands of steps.
+/// The states of the run are kept for this many slides before and after the current one. That
+/// covers a talk file, but a script or a saved run can have thousands of slides.
 const CACHED_STEPS: usize = 60;
 
 /// What the screen shows at the current stop.
@@ -55,13 +55,13 @@ pub struct Presenter {
     pub(crate) votes: BTreeMap<String, Votes>,
     /// Cached state of the scripted run at the nearby positions that have been reached so far.
     session_cache: SmallMap<TalkPosition, Session>,
-    /// Rows of the table that compares several runs in the talk's current step.
+    /// Rows of the table that compares several runs in the talk's current slide.
     pub(super) comparison_rows: Vec<Row>,
-    /// The alternative runs that a step shows beside its main run.
+    /// The alternative runs that a slide shows beside its main run.
     variants: VariantRuns,
-    pub(crate) casts: Option<CastPlayer>,
+    pub(crate) player: Option<CastPlayer>,
     /// The slide at `stop`, if its figure is a cast.
-    pub(crate) slide: Option<RenderedSlide>,
+    pub(crate) cast: Option<RenderedCast>,
     /// The index of the slide's run that the speaker has opened in the lab.
     pub(crate) opened_run: usize,
     /// For how long the slide's animation has played, or `None` once it is over.
@@ -71,10 +71,10 @@ pub struct Presenter {
 impl Presenter {
     /// Creates a presenter at the start of the talk.
     pub fn new(name: String, talk: Talk) -> Presenter {
-        let stop = talk.stops().next().unwrap_or(TalkPosition::step_end(0));
+        let stop = talk.stops().next().unwrap_or(TalkPosition::slide_end(0));
         Presenter {
-            casts: talk.cast_player(),
-            slide: None,
+            player: talk.cast_player(),
+            cast: None,
             opened_run: 0,
             played_us: None,
             name,
@@ -89,25 +89,25 @@ impl Presenter {
         }
     }
 
-    pub(super) fn step(&self) -> &Slide {
-        &self.talk.slides[self.stop.step_index]
+    pub(super) fn slide(&self) -> &Slide {
+        &self.talk.slides[self.stop.slide]
     }
 
-    /// Returns the run that the current step shows.
+    /// Returns the run that the current slide shows.
     pub(super) fn run(&self) -> Option<&Run> {
-        self.talk.run_of(self.step())
+        self.talk.run_of(self.slide())
     }
 
     pub(super) fn is_at_title(&self) -> bool {
         self.stop.is_title()
     }
 
-    fn is_at_step_start(&self) -> bool {
-        self.stop.is_step_start()
+    fn is_at_slide_start(&self) -> bool {
+        self.stop.is_slide_start()
     }
 
-    pub(super) fn is_at_step_end(&self) -> bool {
-        self.stop.is_step_end()
+    pub(super) fn is_at_slide_end(&self) -> bool {
+        self.stop.is_slide_end()
     }
 
     /// Restores the saved position and votes.
@@ -117,8 +117,8 @@ impl Presenter {
         // Discard saved votes for questions that have since been removed, or have gained or lost an
         // answer.
         self.votes.retain(|name, votes| {
-            let step = self.talk.slides.iter().find(|step| step.name == *name);
-            let question = step.and_then(|step| step.poll.as_ref());
+            let slide = self.talk.slides.iter().find(|slide| slide.name == *name);
+            let question = slide.and_then(|slide| slide.poll.as_ref());
             question.is_some_and(|question| question.answers.len() == votes.first.len())
         });
     }
@@ -127,8 +127,8 @@ impl Presenter {
     pub fn progress(&self) -> SavedTalk {
         SavedTalk {
             talk: self.name.clone(),
-            step: self.step().name.clone(),
-            is_at_step_end: self.is_at_step_end(),
+            slide: self.slide().name.clone(),
+            is_at_slide_end: self.is_at_slide_end(),
             is_at_title: self.is_at_title(),
             votes: self.votes.clone(),
             ..SavedTalk::default()
@@ -144,8 +144,7 @@ impl Presenter {
             Some(player) => player.show(stop).session,
             None => self.talk.simulate_to(stop, self.latest_cached_before(stop).cloned()),
         };
-        self.session_cache
-            .retain(|cached, _| cached.step_index.abs_diff(stop.step_index) <= CACHED_STEPS);
+        self.session_cache.retain(|cached, _| cached.slide.abs_diff(stop.slide) <= CACHED_STEPS);
         self.session_cache.insert(stop, session.clone());
         session
     }
@@ -153,7 +152,7 @@ impl Presenter {
     /// Returns the latest cached state of the same run, from which a simulation can continue.
     fn latest_cached_before(&self, stop: TalkPosition) -> Option<&Session> {
         let run_at = |stop: TalkPosition| {
-            self.talk.slides[stop.step_index].figure.excerpt().map(|excerpt| &excerpt.run)
+            self.talk.slides[stop.slide].figure.excerpt().map(|excerpt| &excerpt.run)
         };
         let (_, session) = self
             .session_cache
@@ -175,23 +174,23 @@ impl Presenter {
         self.opened_run = 0;
         self.played_us = None;
         // At a question on which both rounds of votes have been counted, start with their results.
-        let shows_votes = self.is_at_step_start() && self.votes().is_some_and(Votes::are_both_in);
+        let shows_votes = self.is_at_slide_start() && self.votes().is_some_and(Votes::are_both_in);
         self.mode = if shows_votes { TalkMode::Votes } else { TalkMode::Slide };
         self.update_comparison();
 
         let mut lab = Lab::new(session, self.talk.title.clone());
-        if let Some(incident) = self.talk.incident_of(self.step()) {
+        if let Some(incident) = self.talk.incident_of(self.slide()) {
             lab.show_as_incident(incident);
         }
 
-        self.slide = None;
+        self.cast = None;
         if let Some(player) = self.cast_player(stop) {
             let slide = player.show(stop);
             // If the picture is of an incident, move the lab's playback to the same moment.
             if let Some(sample) = slide.picture().sample() {
                 lab.show_sample(sample);
             }
-            self.slide = Some(slide);
+            self.cast = Some(slide);
         }
 
         // If `bounds` has an end, the run still has to play up to the stop. Choose a speed at which
@@ -204,7 +203,7 @@ impl Presenter {
         }
         lab.talk_bounds = Some(bounds);
         lab.last_target = default_target(&lab);
-        let excerpt = self.step().figure.excerpt();
+        let excerpt = self.slide().figure.excerpt();
         lab.talk_runs.main_label = excerpt.map_or_default(|excerpt| excerpt.run.clone());
         lab.picture = match excerpt.map_or_default(|excerpt| excerpt.view) {
             View::Cluster => Picture::Cluster,
@@ -215,15 +214,16 @@ impl Presenter {
 
     /// Returns the player of the talk's casts, if the slide at `stop` has one.
     pub(crate) fn cast_player(&mut self, stop: TalkPosition) -> Option<&mut CastPlayer> {
-        self.casts.as_mut().filter(|_| self.talk.slides[stop.step_index].figure.is_cast())
+        self.player.as_mut().filter(|_| self.talk.slides[stop.slide].figure.is_cast())
     }
 
-    /// Simulates the runs that the current step compares, and stores the table of their outcomes.
+    /// Simulates the runs that the current slide compares, and stores the table of their outcomes.
     fn update_comparison(&mut self) {
         let mut runs = Vec::new();
-        for (step_name, label) in self.step().figure.table_rows().to_vec() {
-            if let Some(index) = self.talk.slides.iter().position(|step| step.name == step_name) {
-                runs.push((label, self.run_at(TalkPosition::step_end(index))));
+        for (slide_name, label) in self.slide().figure.table_rows().to_vec() {
+            if let Some(index) = self.talk.slides.iter().position(|slide| slide.name == slide_name)
+            {
+                runs.push((label, self.run_at(TalkPosition::slide_end(index))));
             }
         }
         self.comparison_rows = table(&runs);
@@ -231,7 +231,7 @@ impl Presenter {
 
     /// Lists the runs of the slide, if it shows several side by side.
     pub(crate) fn runs_if_several(&self) -> &[(String, Session)] {
-        match &self.slide {
+        match &self.cast {
             Some(slide) if slide.runs.len() > 1 => &slide.runs,
             _ => &[],
         }
@@ -240,10 +240,10 @@ impl Presenter {
     /// Shows the slide's animation as it is after `played_us`. If the picture is an incident's map,
     /// the animation lasts longer, because it ends with the round trip of one request.
     pub(crate) fn play_slide(&mut self, played_us: u64) {
-        if !self.is_at_step_end() {
+        if !self.is_at_slide_end() {
             return;
         }
-        let Some(slide) = &self.slide else { return };
+        let Some(slide) = &self.cast else { return };
         let trip_us = if slide.cast.contains(&Member::Map) { TRIP_US } else { 0 };
         let end_us = motion::end_us(&slide.frames) + trip_us;
         self.played_us = (played_us < end_us).then_some(played_us);
@@ -257,18 +257,18 @@ impl Presenter {
     /// Returns the number of answer options in the talk's current question, or 0 if there is no
     /// question.
     pub(crate) fn answer_count(&self) -> usize {
-        match &self.step().poll {
+        match &self.slide().poll {
             Some(question) if !self.is_at_title() => question.answers.len(),
             _ => 0,
         }
     }
 
-    /// Returns the votes on the current step's question, if any have been counted.
+    /// Returns the votes on the current slide's question, if any have been counted.
     pub(crate) fn votes(&self) -> Option<&Votes> {
         if self.answer_count() == 0 {
             return None;
         }
-        self.votes.get(&self.step().name)
+        self.votes.get(&self.slide().name)
     }
 
     /// Switches between the votes and the slide. Does nothing during an experiment.
@@ -284,7 +284,7 @@ impl Presenter {
         let mut votes = self.votes().cloned().unwrap_or_default();
         votes.count(text, self.answer_count())?;
         self.show_votes(votes.are_both_in());
-        self.votes.insert(self.step().name.clone(), votes);
+        self.votes.insert(self.slide().name.clone(), votes);
         Ok(())
     }
 
@@ -300,9 +300,10 @@ impl Presenter {
         is_playing_to_stop(lab) || is_at_stop
     }
 
-    /// Returns whether the current slide's figure is a cast, and not an excerpt in the lab's overview.
+    /// Returns whether the current slide's figure is a cast, and not an excerpt in the lab's
+    /// overview.
     pub(crate) fn shows_cast(&self) -> bool {
-        self.step().figure.is_cast()
+        self.slide().figure.is_cast()
     }
 
     /// Returns whether the slide's animation is playing.
@@ -313,11 +314,11 @@ impl Presenter {
     /// Lists the talk's key hints for `keymap`, as (key, label) pairs.
     pub(crate) fn hints(&self, lab: &Lab, keymap: &Keymap) -> Vec<(String, String)> {
         let mut actions = vec![(TalkAction::Next, "next")];
-        if self.is_at_step_end() {
+        if self.is_at_slide_end() {
             actions.push((TalkAction::Replay, "replay"));
         }
         actions.push((TalkAction::Blank, "blank"));
-        if self.is_at_step_start() && self.is_on_script(lab) {
+        if self.is_at_slide_start() && self.is_on_script(lab) {
             actions.push((TalkAction::Vote, "count votes"));
         }
         if self.votes().is_some() {
@@ -332,9 +333,9 @@ impl Presenter {
             .collect()
     }
 
-    /// Formats the number of the current step, such as `3/12`.
+    /// Formats the number of the current slide, such as `3/12`.
     pub(crate) fn counter(&self) -> String {
-        format!("{}/{}", self.stop.step_index + 1, self.talk.slides.len())
+        format!("{}/{}", self.stop.slide + 1, self.talk.slides.len())
     }
 }
 

@@ -28,8 +28,8 @@ impl Backlog {
     /// Takes the next item, keeping only the last of consecutive resizes or drags.
     pub fn pop(&mut self) -> Option<InputItem> {
         let mut item = self.items.pop_front()?;
-        while self.items.front().is_some_and(|next| supersedes(next, &item)) {
-            item = self.items.pop_front()?;
+        while let Some(next) = self.items.pop_front_if(|next| supersedes(next, &item)) {
+            item = next;
         }
         Some(item)
     }

@@ -85,7 +85,8 @@ impl Console {
         })
     }
 
-    /// Waits for a signal, or until the backlog has input. Returns `None` if the terminal has closed.
+    /// Waits for a signal, or until the backlog has input. Returns `None` if the terminal has
+    /// closed.
     pub async fn next(&mut self) -> Option<Arrival> {
         let has_input = !self.backlog.events.is_empty() || !self.backlog.items.is_empty();
         tokio::select! {
@@ -155,7 +156,8 @@ impl Console {
         loop {
             match self.signals.try_recv() {
                 Ok(Caught::Stop) | Err(TryRecvError::Empty) => thread::sleep(RESUME_POLL),
-                // Setting up the terminal now would stop the process in a way that `kill` cannot end.
+                // Setting up the terminal now would stop the process in a way that `kill` cannot
+                // end.
                 Ok(Caught::Continue) if signals::is_in_background() => signals::send_stop()?,
                 Ok(caught) => return self.handle_signal(caught),
                 Err(TryRecvError::Disconnected) => return Ok(()),

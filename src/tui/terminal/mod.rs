@@ -210,7 +210,7 @@ async fn event_loop(
         if let Some(code) = console.exit_code {
             return Ok(code);
         }
-        if app::ends(state) {
+        if app::should_exit(state) {
             return Ok(0);
         }
         rescue::prepare(state);
@@ -294,7 +294,7 @@ fn apply(state: &mut State, item: &InputItem) -> bool {
 /// opens the search palette, and may end with Enter.
 fn apply_burst(state: &mut State, text: &str) -> bool {
     let has_enter = text.ends_with('\n');
-    let line = text.strip_suffix('\n').unwrap_or(text);
+    let line = text.trim_suffix('\n');
     if line.contains('\n') || app::is_too_small(state) {
         return app::input(state, Event::Paste(text.to_owned()));
     }

@@ -10,7 +10,7 @@ use crate::tui::input::forced_exit;
 
 pub(super) fn prepare(state: &State) {
     let replays = state.unsaved_homework();
-    let Some(save) = state.app.keep_replay else { return };
+    let Some(save) = state.app.save_replay else { return };
     if replays.is_empty() {
         return forced_exit::set_last_write(None);
     }

@@ -13,8 +13,8 @@ use super::EXIT_SIGNAL_BASE;
 use super::signals::{Caught, Signals};
 use crate::tui::input::forced_exit::{EXIT_TIMEOUT, exit_now};
 
-/// A shell kills a stopped job with a terminating signal and `SIGCONT`. Different threads may handle
-/// them, so the first can be seen this much later than the second.
+/// A shell kills a stopped job with a terminating signal and `SIGCONT`. Different threads may
+/// handle them, so the first can be seen this much later than the second.
 const REORDERING_MAX: Duration = Duration::from_millis(50);
 
 /// The caught signals, in order. Dropping this ends the thread.

@@ -193,8 +193,8 @@ mod tests {
     use super::*;
     use crate::tui::{Options, Start};
 
-    /// Presses Esc while work is blocked after `prepare`. Returns the progress line before and after
-    /// the key, and whether the work counts as stopped.
+    /// Presses Esc while work is blocked after `prepare`. Returns the progress line before and
+    /// after the key, and whether the work counts as stopped.
     fn press_esc_after(prepare: fn(&Meter)) -> (Vec<String>, bool) {
         let mut state = State::new(Start::Home, Options::default());
         let meter = state.app.meter.get_or_insert_default().clone();

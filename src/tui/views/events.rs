@@ -401,7 +401,7 @@ impl RoutineCounts {
         let mut row = time_row(options, self.newest_at);
         if self.dropped > 0 {
             let messages = english::count(self.dropped, "message");
-            let by = self.dropped_by.map_or_else(String::new, |fault| format!(" by {fault}"));
+            let by = self.dropped_by.map_or_default(|fault| format!(" by {fault}"));
             row.add(StyleRole::Lost, format!("✗ {messages} dropped{by}  "));
         }
         if self.contained > 0 {

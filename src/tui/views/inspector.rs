@@ -353,7 +353,7 @@ fn log_rows<'a>(
         } else {
             ('…', StyleRole::Candidate, format!("not {committed}"))
         };
-        let epoch = letter.map_or_else(String::new, |letter| format!("{letter}{} ", entry.epoch));
+        let epoch = letter.map_or_default(|letter| format!("{letter}{} ", entry.epoch));
         let text =
             format!("{glyph} {:>4} {epoch}{:<18}", entry.slot, run.session.rename(&entry.text));
         rows.push(name_value_row(options, name, style, text).say(StyleRole::Muted, status));
@@ -397,7 +397,7 @@ fn link_rows<'a>(
     for link in run.snapshot.links.iter().filter(|link| link.from == from && link.to == to) {
         let effect = if link.cut { "⊘ blocked" } else { "≈ degraded" };
         let fault = run.faults.iter().find(|(fault, _)| fault.id == link.fault);
-        let spec = fault.map_or_else(String::new, |(fault, _)| format!(", {}", fault.spec));
+        let spec = fault.map_or_default(|(fault, _)| format!(", {}", fault.spec));
         let text = format!("{} {effect}{spec}", link.fault);
         rows.push(name_value_row(options, "fault", StyleRole::Active, text));
     }
@@ -537,7 +537,7 @@ fn check_row<'a>(options: &ViewOptions<'a>, verdict: &Verdict, size: Size) -> Ro
     let (glyph, style) = severity_glyph(verdict.severity);
     let state = if is_anomaly { "seen" } else { verdict.state.word() };
     let count = if verdict.count > 1 { format!(" ×{}", verdict.count) } else { String::new() };
-    let time = verdict.at.map_or_else(String::new, |at| format!(" at {at}"));
+    let time = verdict.at.map_or_default(|at| format!(" at {at}"));
     let wordings = [format!("{glyph} {state}{count}{time}"), format!("{glyph} {state}{count}")];
     let width = usize::from(size.width).saturating_sub(VERDICT_COLUMN);
     verdict_row(options, name, style, first_fit(wordings, width))
@@ -577,7 +577,7 @@ fn heading<'a>(options: &ViewOptions<'a>, text: &'static str) -> Row<'a> {
 
 const fn status_style(status: FaultStatus) -> StyleRole {
     match status {
-        FaultStatus::Dormant => StyleRole::Dormant,
+        FaultStatus::Latent => StyleRole::Dormant,
         FaultStatus::Active => StyleRole::Active,
         FaultStatus::Healed => StyleRole::Healed,
     }

@@ -1,6 +1,6 @@
-//! Describes the errors and failures in an `Assessment`, the state of a run at one moment. Every view
-//! uses these words. An *error* is a wrong state inside the system, and a *failure* is one that
-//! clients can see.
+//! Describes the errors and failures in an `Assessment`, the state of a run at one moment. Every
+//! view uses these words. An *error* is a wrong state inside the system, and a *failure* is one
+//! that clients can see.
 //!
 //! Details come in several lengths, longest first, so that a view can choose one that fits.
 

@@ -120,7 +120,7 @@ const GAP: usize = 2;
 pub fn big(word: &str, size: Size) -> Vec<String> {
     let letters: Vec<Vec<&str>> = word
         .chars()
-        .map(|letter| bitmap(letter, size).map_or_else(Vec::new, |rows| rows.split('/').collect()))
+        .map(|letter| bitmap(letter, size).map_or_default(|rows| rows.split('/').collect()))
         .collect();
 
     let mut rows = Vec::new();

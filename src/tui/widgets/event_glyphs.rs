@@ -9,7 +9,7 @@ use crate::lab::Session;
 pub(crate) use crate::lab::text::durations::{ago, format_duration, instant};
 pub use crate::lab::text::fault_descriptions::{fault, group};
 pub(crate) use crate::lab::text::trace_record::gave_up_label;
-pub use crate::lab::text::trace_record::{describe, message, plain, withheld};
+pub use crate::lab::text::trace_record::{describe, message, withheld};
 pub(crate) use crate::oracles::finding::{format_exact, format_over_bound};
 use crate::sim::{
     ClientReport, EventKind, Instant, NodeSnapshot, ProcessState, ProtocolEvent, Record, Role,

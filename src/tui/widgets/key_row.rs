@@ -59,9 +59,9 @@ pub(crate) fn draw(rows: &[Row<'_>], area: Rect, buf: &mut Buffer) -> Vec<KeySpo
 }
 
 impl Row<'_> {
-    /// Appends a key and its label. In a hint such as `, . step` or `←→ target`, each key can be clicked
-    /// separately. A click on the label presses the last key, unless the keys are digits such as
-    /// `1-3`, of which none is the default.
+    /// Appends a key and its label. In a hint such as `, . step` or `←→ target`, each key can be
+    /// clicked separately. A click on the label presses the last key, unless the keys are digits
+    /// such as `1-3`, of which none is the default.
     pub(crate) fn add_key(
         &mut self,
         (key_style, keys): (StyleRole, &str),

@@ -13,7 +13,8 @@ const WIDTH: u16 = 80;
 /// The rows that are kept in view from the selected one on.
 const ROWS_AHEAD: usize = 3;
 
-/// Draws the menu with a `note` on its lower border, and returns the area and index of each visible item.
+/// Draws the menu with a `note` on its lower border, and returns the area and index of each visible
+/// item.
 pub(crate) fn draw(
     theme: &Theme,
     title: &str,

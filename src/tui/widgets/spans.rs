@@ -24,8 +24,8 @@ pub(crate) fn plain(spans: &[(StyleRole, String)]) -> String {
     spans.iter().map(|(_, text)| text.as_str()).collect()
 }
 
-/// Wraps `spans` into rows of `width` columns. Those after the first are indented by `indent`, or by
-/// less if a word needs the room.
+/// Wraps `spans` into rows of `width` columns. Those after the first are indented by `indent`, or
+/// by less if a word needs the room.
 pub(crate) fn wrap(spans: &[(StyleRole, String)], indent: usize, width: usize) -> Vec<Spans> {
     wrap_words(&pieces(spans, width), indent, width)
 }

@@ -9,8 +9,6 @@ use unicode_width::UnicodeWidthStr;
 
 use super::split_long_words::wide_breaks;
 use super::theme::{StyleRole, Theme};
-use crate::english;
-use crate::sim::Instant;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::spans::Spans;
@@ -174,7 +172,7 @@ pub(crate) fn first_fit<T: AsRef<str>>(
         }
         last = Some(wording);
     }
-    last.map_or_else(String::new, |wording| clip(wording.as_ref(), width).into_owned())
+    last.map_or_default(|wording| clip(wording.as_ref(), width).into_owned())
 }
 
 /// The start of a text, up to the end of a word.
@@ -257,16 +255,6 @@ pub fn glyph(at: (u16, u16), glyph: char, style: StyleRole, theme: &Theme, buf: 
 /// Highlights `area` with the selection style.
 pub fn select(area: Rect, theme: &Theme, buf: &mut Buffer) {
     buf.set_style(area.intersection(buf.area), theme.style(StyleRole::Selection));
-}
-
-/// Formats a simulated time, labelled as such: `t=12.345s simulated`.
-pub fn virtual_time(at: Instant) -> String {
-    format!("t={at} simulated")
-}
-
-/// Formats a count with a singular or plural noun: `1 request`, `3 requests`.
-pub fn count(number: usize, one: &str) -> String {
-    english::count(number, one)
 }
 
 #[cfg(test)]

@@ -171,6 +171,7 @@ impl RegisterClient {
     }
 
     /// Returns the number of open requests.
+    #[cfg(test)]
     pub fn open(&self) -> usize {
         self.open.len()
     }
@@ -484,7 +485,7 @@ impl Client for RegisterClient {
             ClientEvent::Timeout(ClientTimer::Probe { .. }) => {}
             // A monitor reports a node's health.
             ClientEvent::HealthReport { aside: report, .. } => {
-                self.rotation.apply_health_report(report, out.now())
+                self.rotation.apply_health_report(report, out.now());
             }
             ClientEvent::Answer { from, call, outcome } => {
                 self.on_response(from, call, outcome, out);

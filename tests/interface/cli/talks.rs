@@ -16,7 +16,9 @@ use faultlab::lessons::LESSONS;
 use faultlab::sim::{Address, CrashDurability, Instant, Rate, Span};
 use faultlab::talks::homework_grading::mark;
 use faultlab::talks::{self, Answer, Phase, TALKS, Talk, TalkPosition, read_talk};
-use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, look, rehearse, try_things};
+use faultlab::tui::app::talk_rehearsal::{
+    KeyTiming, capture, present, press_random_keys, rehearse,
+};
 use faultlab::tui::screen_context::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
 use faultlab::tui::{State, app};
@@ -51,7 +53,7 @@ fn ticks(state: &mut State, frames: usize) {
 fn every_talk_can_be_presented_with_one_key() {
     for name in share(FORMER_TALKS) {
         let talk = talk(name);
-        let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
+        let shown = present(&talk, KeyTiming::Hurried, |_, _| {});
         assert_eq!(shown.len(), talk.stops().count(), "{name}");
         // A change to the screens may cause warnings in these talks, which stand for users' own.
         let path = crate::common::former_talk_file(name);
@@ -64,18 +66,18 @@ fn every_talk_can_be_presented_with_one_key() {
 fn talk_opens_with_its_goal_and_reveals_no_answer_early() {
     for name in FORMER_TALKS {
         let talk = talk(name);
-        let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
+        let shown = present(&talk, KeyTiming::Hurried, |_, _| {});
         let reads = |shown: &str, text: &str| shown.contains(&text[..text.len().min(60)]);
         assert!(reads(&shown[0].text(), &talk.goal), "{name}: {}", shown[0].text());
         let last = shown.last().unwrap().text();
         for (_, compared) in talk.slides.last().unwrap().figure.table_rows() {
             assert!(last.contains(compared), "{name}: {compared} is missing in {last}");
         }
-        for shown in shown.iter().filter(|shown| shown.stop.phase == Phase::StepStart) {
+        for shown in shown.iter().filter(|shown| shown.stop.phase == Phase::SlideStart) {
             // While a question is open, the run's outcome must be hidden, because it could reveal
             // the answer.
             assert!(!shown.text().contains("FAILURE"), "{name}: {}", shown.text());
-            let question = talk.slides[shown.stop.step_index].poll.as_ref().unwrap();
+            let question = talk.slides[shown.stop.slide].poll.as_ref().unwrap();
             for answer in &question.answers {
                 assert!(!answer.why().is_empty(), "{name}: why {}", answer.text());
                 assert!(!shown.text().contains(answer.why()), "{name}: {}", answer.why());
@@ -90,16 +92,16 @@ fn verdict_is_hidden_during_playback() {
     let on_its_way = |state: &mut State, stop: TalkPosition| {
         press(state, &[KeyCode::PageDown]);
         ticks(state, 30);
-        let text = look(state, stop).text();
+        let text = capture(state, stop).text();
         press(state, &[KeyCode::PageDown]);
         text
     };
     press(&mut state, &[KeyCode::PageDown; 2]);
-    let text = on_its_way(&mut state, TalkPosition::step_end(1));
+    let text = on_its_way(&mut state, TalkPosition::slide_end(1));
     assert!(text.contains("Which followers will know") && text.contains("n1 CRASHED"), "{text}");
     assert!(!text.contains("FAILURE") && !text.contains('✓'), "{text}");
     let talk = talk("silence");
-    let text = on_its_way(&mut state, TalkPosition::step_end(2));
+    let text = on_its_way(&mut state, TalkPosition::slide_end(2));
     assert!(text.contains(&talk.slides[2].figure.excerpt().unwrap().meanwhile), "{text}");
     assert!(!text.contains("This is a failover"), "what comes isn't told before it does: {text}");
 }
@@ -130,9 +132,9 @@ fn audience_experiments_do_not_change_a_talk() {
 #[ignore = "slow"]
 fn a_talk_is_the_same_at_any_pace() {
     let talk = talk("silence");
-    let hurried = give(&talk, KeyTiming::Hurried, |_, _| {});
+    let hurried = present(&talk, KeyTiming::Hurried, |_, _| {});
     for frame_us in [33_000, 7_001] {
-        assert!(give(&talk, KeyTiming::Patient(frame_us), |_, _| {}) == hurried, "{frame_us}");
+        assert!(present(&talk, KeyTiming::Patient(frame_us), |_, _| {}) == hurried, "{frame_us}");
     }
 }
 
@@ -141,23 +143,23 @@ fn a_talk_is_the_same_at_any_pace() {
 fn navigation_restores_the_step_after_experiments() {
     let mut state = start_talk("silence");
     press(&mut state, &[KeyCode::PageDown; 4]);
-    let stop = TalkPosition::step_end(1);
+    let stop = TalkPosition::slide_end(1);
     assert_eq!(state.presenter.as_ref().unwrap().stop, stop);
-    let there = look(&state, stop);
+    let there = capture(&state, stop);
     assert_eq!(there.verdict, "NO LEADER");
     for salt in 0..8 {
-        try_things(&mut state, salt);
+        press_random_keys(&mut state, salt);
         press(&mut state, &[KeyCode::PageUp]);
         while state.presenter.as_ref().unwrap().is_blank {
             press(&mut state, &[KeyCode::PageUp]);
         }
         press(&mut state, &[KeyCode::PageDown, KeyCode::PageDown]);
-        assert!(look(&state, stop) == there, "luck {salt}");
+        assert!(capture(&state, stop) == there, "luck {salt}");
     }
     press(&mut state, &[KeyCode::Char('b')]);
-    assert!(look(&state, stop).text().trim().is_empty(), "the screen is blank");
+    assert!(capture(&state, stop).text().trim().is_empty(), "the screen is blank");
     press(&mut state, &[KeyCode::Char('b')]);
-    assert_eq!(look(&state, stop), there);
+    assert_eq!(capture(&state, stop), there);
 }
 
 #[test]
@@ -167,7 +169,7 @@ fn keypress_timing_does_not_change_the_run() {
         press(&mut state, &[KeyCode::Char(' ')]);
         ticks(&mut state, frames);
         press(&mut state, &[KeyCode::Char('1')]);
-        state.lab.unwrap().session.commands().to_vec()
+        state.lab.unwrap().session().commands().to_vec()
     };
     let quick = commands(1);
     assert_eq!(quick.len(), 1);
@@ -178,22 +180,22 @@ fn keypress_timing_does_not_change_the_run() {
 #[test]
 fn vote_counts_are_hidden_until_the_second_vote() {
     let mut state = start_talk("silence");
-    let stop = TalkPosition::step_start(1);
+    let stop = TalkPosition::slide_start(1);
     press(&mut state, &[KeyCode::PageDown; 2]);
     let count = |state: &mut State, hands: &str| {
         press(state, &[KeyCode::Enter]);
         hands.chars().for_each(|c| press(state, &[KeyCode::Char(c)]));
-        assert!(!look(state, stop).text().contains(hands), "nobody may read {hands}");
+        assert!(!capture(state, stop).text().contains(hands), "nobody may read {hands}");
         press(state, &[KeyCode::Enter]);
     };
     count(&mut state, "41 7 3");
-    assert!(!look(&state, stop).text().contains("41"));
+    assert!(!capture(&state, stop).text().contains("41"));
     count(&mut state, "1 50 0");
-    let text = look(&state, stop).text();
+    let text = capture(&state, stop).text();
     assert!(text.contains("41 → 1") && text.contains("7 → 50"), "{text}");
     assert!(!text.contains('✓'), "nothing is given away: {text}");
     press(&mut state, &[KeyCode::PageDown, KeyCode::PageDown]);
-    let text = look(&state, stop).text();
+    let text = capture(&state, stop).text();
     assert!(text.contains("✓ B  None of them"), "{text}");
     assert!(text.contains("you can see the crash, but the followers cannot"), "{text}");
 }
@@ -262,7 +264,7 @@ fn replays_and_lessons_convert_to_talks() {
     let replay = submission();
     let talk = talks::of_run(&replay).unwrap();
     let last = talk.stops().next_back().unwrap();
-    assert_eq!((last.step_index, last.phase), (1, Phase::StepEnd));
+    assert_eq!((last.slide, last.phase), (1, Phase::SlideEnd));
     assert_eq!(talk.simulate_to(last, None).digest(), replay.digest.0);
     for (name, _) in LESSONS {
         let talk = talks::of_lesson(&lessons::LessonFile::Exercise(Box::new(
@@ -275,7 +277,7 @@ fn replays_and_lessons_convert_to_talks() {
     }
     let lesson = talks::of_lesson(&lessons::find("fault-error-failure").unwrap().unwrap());
     assert!(!lesson.slides.is_empty());
-    assert_eq!(give(&lesson, KeyTiming::Hurried, |_, _| {}).len(), lesson.stops().count());
+    assert_eq!(present(&lesson, KeyTiming::Hurried, |_, _| {}).len(), lesson.stops().count());
 }
 
 #[test]
@@ -331,28 +333,23 @@ fn killed_talk_resumes_at_the_same_step() {
         || Pty::start(PROGRAM, &["present", &former_talk_file("silence")], &environment, (100, 30));
     let mut pty = open();
     for (number, stop) in talk.stops().enumerate() {
-        let beat = &talk.slides[stop.step_index];
+        let beat = &talk.slides[stop.slide];
         if number > 0 {
             // If simulated time passes during this step, a second press skips the playback. Both
             // are sent at once, so that the playback cannot end between them.
-            let plays =
-                talk.time_at(stop) > talk.time_at(TalkPosition::step_start(stop.step_index));
+            let plays = talk.time_at(stop) > talk.time_at(TalkPosition::slide_start(stop.slide));
             pty.send(&PAGE_DOWN.repeat(1 + usize::from(plays)));
         }
         let says = match (stop.phase, &beat.poll) {
             (Phase::Title, _) => &talk.goal,
-            (Phase::StepStart, Some(question)) => &question.question,
+            (Phase::SlideStart, Some(question)) => &question.question,
             _ => &beat.caption,
         };
         pty.wait_text(&says[..says.len().min(60)]);
         if number == 5 {
             let (code, notes) = faultlab(&data, &["notes"]);
             assert_eq!(code, Some(0));
-            assert!(notes.contains(&format!(
-                "step {} of {}",
-                stop.step_index + 1,
-                talk.slides.len()
-            )));
+            assert!(notes.contains(&format!("step {} of {}", stop.slide + 1, talk.slides.len())));
             pty.signal("KILL");
             pty.exit_code();
             pty = open();

@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 use faultlab::talks::{self, Talk, TalkPosition, read_talk};
-use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, surprises};
+use faultlab::tui::app::talk_rehearsal::{KeyTiming, present, surprises};
 use pulldown_cmark::{Event, Options, Parser};
 
 use super::commands::{ends, file, refused, unwrapped};
@@ -26,7 +26,7 @@ fn talk_with_one_step(scenario: &str, fields: &str) -> String {
 
 /// Returns the screen at a position in a talk.
 fn screen(talk: &Talk, stop: TalkPosition) -> String {
-    let shown = give(talk, KeyTiming::Hurried, |_, _| {});
+    let shown = present(talk, KeyTiming::Hurried, |_, _| {});
     shown.iter().find(|shown| shown.stop == stop).unwrap().text()
 }
 
@@ -115,8 +115,8 @@ fn variants_play_side_by_side_and_hide_their_headlines_at_a_question() {
         does: [Inject(fault: CrashStop(node: Node("db")))], shows: "outage",
         beside: [(name: "unharmed", does: [], shows: "OUTAGE")]"#;
     let talk = read_talk("t", &talk_with_one_step("mesh-steady", fields)).unwrap();
-    let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
-    assert_eq!(give(&talk, KeyTiming::Patient(33_000), |_, _| {}), shown);
+    let shown = present(&talk, KeyTiming::Hurried, |_, _| {});
+    assert_eq!(present(&talk, KeyTiming::Patient(33_000), |_, _| {}), shown);
     let [asking, result] = [shown[1].text(), shown[2].text()];
     assert!(asking.contains("│unharmed") && !asking.contains("No request has failed"), "{asking}");
     assert!(result.contains("│unharmed") && result.contains("No request has failed"), "{result}");
@@ -135,7 +135,7 @@ fn comparison_columns_suit_the_model() {
         let table =
             r#"), (name: "c", run: "r", at: "2s", says: "S", takes: "1m", compares: [("b", "B")]"#;
         let talk = read_talk("t", &talk_with_one_step(scenario, table)).unwrap();
-        let text = unwrapped(&screen(&talk, TalkPosition::step_end(1)));
+        let text = unwrapped(&screen(&talk, TalkPosition::slide_end(1)));
         assert!(text.contains(header) && !text.contains("no leader"), "{text}");
     }
 }

@@ -13,7 +13,7 @@ use std::process::Command;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use faultlab::lab::replay::{Digest, Source};
 use faultlab::lab::scenario::builtin;
-use faultlab::lab::{Reopened, Replay, Session, read_described, read_scenario};
+use faultlab::lab::{Reopened, Replay, Session, read_scenario, read_scenario_file};
 use faultlab::lessons::{Progress, Tutor, lint, read_lesson};
 use faultlab::sim::Instant;
 use faultlab::talks::{SavedTalk, read_talk};
@@ -119,7 +119,7 @@ fn stored_progress_loads_and_lessons_resume() {
                 .into_exercise()
                 .expect("it is an exercise");
             let left = kept.resume_point.as_ref().map_or(0, |place| place.starts.len() - 1);
-            let (tutor, run) = Tutor::resume(lesson, kept.clone());
+            let (tutor, _) = Tutor::resume(lesson, kept.clone());
             // A built-in lesson may resume a few steps away from the saved step, because those
             // lessons have been edited since the progress was saved.
             let is_near = file != "own-lesson"
@@ -129,16 +129,11 @@ fn stored_progress_loads_and_lessons_resume() {
                 "{file}: {name} at {}",
                 tutor.step_index()
             );
-            let now = tutor.progress(&run);
+            let now = tutor.progress();
             assert_eq!((&now.answers, now.finished), (&kept.answers, kept.finished), "{file}");
             assert!(now.reached >= kept.reached, "{file}");
-            // Saved progress includes a hash of the lesson. The lesson of the `own-lesson` sample
-            // is never edited, so it must still have the hash that was saved.
-            assert!(
-                file != "own-lesson" || now.lesson_hash == kept.lesson_hash,
-                "every lesson looks changed: let a new optional field of lessons or scenarios be \
-                 left out where it is not given (`skip_serializing_if`)"
-            );
+            // This sample's exercise is never edited, so the learner is back in the very same run.
+            assert!(file != "own-lesson" || now.resume_point == kept.resume_point);
         }
     }
 }
@@ -159,7 +154,7 @@ fn scenarios_and_lessons_of_the_first_release_are_read() {
 #[test]
 fn a_keymap_of_the_first_release_is_read() {
     let mut keymap = Keymap::default();
-    assert_eq!(keymap.take("keys.ron", include_str!("../../stored/keys.ron")), []);
+    assert_eq!(keymap.apply_file("keys.ron", include_str!("../../stored/keys.ron")), []);
     let asks = |code| keymap.lab_command(&KeyEvent::new(code, KeyModifiers::NONE));
     assert_eq!(asks(KeyCode::F(1)), Some(faultlab::tui::input::command::Command::Class('1')));
     assert_eq!(asks(KeyCode::Char('y')), Some(faultlab::tui::input::command::Command::Why));
@@ -174,7 +169,7 @@ fn the_files_of_later_releases_open() {
         let fails = |report: &dyn std::fmt::Display| -> ! { panic!("{name}: {report}") };
         match name.as_str() {
             "mesh" => {
-                let file = read_described(&name, &text).unwrap_or_else(|it| fails(&it));
+                let file = read_scenario_file(&name, &text).unwrap_or_else(|it| fails(&it));
                 assert!(Session::new(file.scenario, 1).advance_to(Instant(1_000_000), 1_000_000));
             }
             "lesson" => _ = read_lesson(&name, &text).unwrap_or_else(|it| fails(&it)),
@@ -186,7 +181,7 @@ fn the_files_of_later_releases_open() {
                 let output = check.arg("check").arg(file.path()).output().expect("it starts");
                 assert!(output.status.success(), "{output:?}");
             }
-            "keys" => assert_eq!(Keymap::default().take(&name, &text), []),
+            "keys" => assert_eq!(Keymap::default().apply_file(&name, &text), []),
             "replay" | "token" => {
                 let replay = Replay::from_ron(&name, &text).or_else(|_| Replay::from_token(&text));
                 let session = replay.and_then(|it| it.open()).unwrap_or_else(|it| fails(&it));

@@ -86,7 +86,7 @@ fn no_changed_value_in_a_stored_file_causes_a_panic() {
         assert!(opens(sample) && opened < 100, "the sample opens, and some mutants do not");
     };
     check(include_str!("../../stored/keys.ron"), |text| {
-        Keymap::default().take("keys", text).is_empty()
+        Keymap::default().apply_file("keys", text).is_empty()
     });
     check(include_str!("../../stored/progress/middle.json"), |text| Progress::read(text).is_ok());
     check(include_str!("../../stored/replays/every-act.ron"), |text| {

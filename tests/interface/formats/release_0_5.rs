@@ -74,8 +74,8 @@ fn its_talk_state_keeps_the_position_and_both_votes() {
     let text = stored::read(&format!("b5197a8c/talks/{}.ron", saved.talk));
     let talk = read_talk(&saved.talk, &text).unwrap_or_else(|report| panic!("{report}"));
     let position = saved.stop(&talk).expect("the talk has the step");
-    assert_eq!(talk.slides[position.step_index].name, "stop");
-    assert!(matches!(position.phase, Phase::StepEnd));
+    assert_eq!(talk.slides[position.slide].name, "stop");
+    assert!(matches!(position.phase, Phase::SlideEnd));
     assert_eq!(saved.votes["stop"].first, [4, 7, 3]);
     assert_eq!(saved.votes["stop"].second, [1, 9, 4]);
 }

@@ -97,8 +97,8 @@ fn its_talk_state_keeps_the_position_and_both_votes() {
     let source = stored::read(&format!("50805874/talks/{}.ron", saved.talk));
     let talk = read_talk(&saved.talk, &source).unwrap_or_else(|report| panic!("{report}"));
     let position = saved.stop(&talk).expect("the talk has the step");
-    assert_eq!(talk.slides[position.step_index].name, "recovered");
-    assert!(matches!(position.phase, Phase::StepEnd));
+    assert_eq!(talk.slides[position.slide].name, "recovered");
+    assert!(matches!(position.phase, Phase::SlideEnd));
     assert_eq!(saved.votes["people"].first, [4, 7, 3]);
     assert_eq!(saved.votes["people"].second, [1, 9, 4]);
 }

@@ -4,15 +4,10 @@ use std::fs;
 use std::process::Command;
 
 use faultlab::lab::run_source::{is_lesson, is_talk};
-use faultlab::lab::{Replay, RunSource, Session, read_described, read_scenario};
+use faultlab::lab::{Replay, RunSource, Session, read_scenario, read_scenario_file};
 use faultlab::lessons::format::text_placeholders::{Piece, pieces};
-use faultlab::lessons::page_content::{Block, Page};
 use faultlab::lessons::read_lesson;
-use faultlab::tui::exercise as lesson;
 use faultlab::tui::input::keymap::Keymap;
-use faultlab::tui::widgets::theme::Theme;
-use ratatui::buffer::{Buffer, Cell};
-use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 const SCENARIO: &str = r#"Scenario(
@@ -72,24 +67,24 @@ fn a_keymap_is_read_in_any_encoding() {
     let text = "#![enable(implicit_some)]\r// mine\r{ \"help\": [\"ü\"] }\r";
     for bytes in [text.as_bytes().to_vec(), utf16(text), utf16("// nothing yet")] {
         fs::write(&path, bytes).expect("written");
-        let read = faultlab::files::read(&path, 1_000).expect("it is text");
-        assert_eq!(Keymap::default().take("keys.ron", &read), []);
+        let read = faultlab::cli::files::read(&path, 1_000).expect("it is text");
+        assert_eq!(Keymap::default().apply_file("keys.ron", &read), []);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_header_changes_neither_the_value_nor_error_positions() {
-    let plain = read_described("x.ron", SCENARIO).expect("valid");
+    let plain = read_scenario_file("x.ron", SCENARIO).expect("valid");
     let replay = Replay::of(&Session::new(plain.scenario.clone(), 1));
     let replay = faultlab::lab::write_ron(&replay).expect("plain data");
     for header in HEADERS {
-        let read = read_described("x.ron", &format!("{header}{SCENARIO}")).expect(header);
+        let read = read_scenario_file("x.ron", &format!("{header}{SCENARIO}")).expect(header);
         assert_eq!((&read.scenario, read.what_if.len()), (&plain.scenario, 1));
         let lines = header.matches('\n').count() as u32;
         for wrong in ["2000", "true"] {
             let text = format!("{header}{}", SCENARIO.replace('3', wrong));
-            let report = read_described("x.ron", &text).expect_err(wrong);
+            let report = read_scenario_file("x.ron", &text).expect_err(wrong);
             assert_eq!((report.line, report.column), (lines + 4, 12), "{report}");
         }
         let lesson = format!("{header}{LESSON}");
@@ -103,7 +98,8 @@ fn a_header_changes_neither_the_value_nor_error_positions() {
         ("#![allow(implicit_some)]", 4, "header is malformed"),
         ("#![enable(implicit_some)", 1, "header is malformed"),
     ] {
-        let report = read_described("x.ron", &format!("{header}\n{SCENARIO}")).expect_err(header);
+        let report =
+            read_scenario_file("x.ron", &format!("{header}\n{SCENARIO}")).expect_err(header);
         assert!(report.to_string().contains(says), "{report}");
         assert_eq!((report.line, report.column), (1, column), "{report}");
     }
@@ -171,34 +167,6 @@ fn control_characters_never_reach_the_output_and_tables_align() {
     assert!(run(&["run", "m.ron", "--json"]).contains(r"a\u001b[31m\u0007\u009b\r\nb"));
     run(&["check", "m.ron"]);
     run(&["run", "\u{1b}[2J.ron"]);
-}
-
-#[test]
-fn text_without_spaces_wraps_in_a_lesson() {
-    let chinese = "三台服务器中的一台停止了，**其余两台**仍然构成多数派。".repeat(3);
-    let url = format!("See (https://example.org/{}/a-b_c?d=1).", "x".repeat(70));
-    for text in [chinese, url, "เซิร์ฟเวอร์หยุดทำงาน".repeat(5), "e\u{301}".repeat(90)]
-    {
-        for width in 20..60 {
-            let (blocks, offers) = (vec![Block::Text(text.clone())], Vec::new());
-            let page = Page {
-                title: "T".into(),
-                step_number: 1,
-                step_count: 1,
-                kind: "",
-                blocks,
-                offers,
-                locked: None,
-            };
-            let mut buffer = Buffer::empty(Rect::new(0, 0, width, 30));
-            lesson::draw(&page, &Theme::default(), buffer.area, &mut buffer);
-            let rows = buffer.content.chunks(width.into()).skip(1);
-            let rows: Vec<String> =
-                rows.map(|row| row.iter().map(Cell::symbol).collect()).collect();
-            assert_eq!(rows.concat().replace(' ', ""), text.replace([' ', '*'], ""), "{width}");
-            assert!(!rows.iter().any(|row| row.starts_with(['，', '。'])), "{rows:?}");
-        }
-    }
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Tests that `check` passes no pointer, claim, move or name that does nothing, and refuses no prose.
+//! Tests that `check` passes no pointer, claim, move or name that does nothing, and refuses no
+//! prose.
 
 use faultlab::lessons::{START, lint};
 

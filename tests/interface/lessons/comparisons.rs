@@ -7,7 +7,7 @@ use faultlab::lessons::format::Choice;
 use faultlab::lessons::lint::text_style;
 use faultlab::lessons::page_content::{Block, Reply};
 use faultlab::lessons::{
-    Input, LESSONS, Lesson, LessonProgress, LessonStep, Progress, Tutor, lint, read_lesson,
+    Exercise, ExerciseStep, Input, LESSONS, LessonProgress, Progress, Tutor, lint, read_lesson,
 };
 use faultlab::sim::{Address, Instant, ProcessState, Span};
 
@@ -15,7 +15,7 @@ const SILENT: &str = include_str!("../../lessons/silent.ron");
 const SMALL: &str = include_str!("../../lessons/small.ron");
 const N1: Address = Address::Node(1);
 
-fn silent() -> Lesson {
+fn silent() -> Exercise {
     read_lesson("silent.ron", SILENT)
         .expect("it is a lesson")
         .into_exercise()
@@ -25,10 +25,10 @@ fn silent() -> Lesson {
 /// Advances to the named step, using the correct answers and the first solution of each task.
 fn until(name: &str) -> (Tutor, Session) {
     let (mut tutor, mut run) = Tutor::begin(silent(), LessonProgress::default());
-    while tutor.lesson().steps[tutor.step_index()].name() != name {
-        let beat = tutor.lesson().steps[tutor.step_index()].clone();
+    while tutor.exercise().steps[tutor.step_index()].name() != name {
+        let beat = tutor.exercise().steps[tutor.step_index()].clone();
         let mut step = |input| tutor.step(&mut run, input);
-        if matches!(beat, LessonStep::Watch(_) | LessonStep::Do(_) | LessonStep::Compare(_)) {
+        if matches!(beat, ExerciseStep::Watch(_) | ExerciseStep::Do(_) | ExerciseStep::Compare(_)) {
             step(Input::Skip).expect("it comes");
         }
         if let Some(asked) = beat.question() {
@@ -36,7 +36,7 @@ fn until(name: &str) -> (Tutor, Session) {
             step(Input::Digit(right as u8 + 1)).expect("an answer");
             step(Input::Digit(3)).expect("how sure");
         }
-        if !matches!(beat, LessonStep::Predict(_)) {
+        if !matches!(beat, ExerciseStep::Predict(_)) {
             step(Input::Next).expect("the step is done");
         }
     }
@@ -170,13 +170,13 @@ fn multi_run_lesson_resumes_at_the_same_step() {
     for name in ["which", "words", "wakes", "old", "slow", "lanes", "check"] {
         let (tutor, run) = until(name);
         let mut progress = Progress::default();
-        progress.lessons.insert("l".to_owned(), tutor.progress(&run));
+        progress.lessons.insert("l".to_owned(), tutor.progress());
         let read = Progress::read(&progress.write()).expect("what was written can be read");
         let (again, same) = Tutor::resume(silent(), read.lessons["l"].clone());
         assert_eq!(again.step_index(), tutor.step_index(), "{name}");
         assert_eq!(same.digest(), run.digest(), "{name}");
         assert_eq!(again.screen(&same), tutor.screen(&run), "{name}");
-        assert_eq!(again.progress(&same), tutor.progress(&run), "{name}");
+        assert_eq!(again.progress(), tutor.progress(), "{name}");
     }
 }
 

@@ -1,12 +1,11 @@
 //! Tests of the built-in course as a whole: diagrams, reviews, the exam and stored progress.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use faultlab::lessons::format::Choice;
 use faultlab::lessons::page_content::Block;
-use faultlab::lessons::tutor::spaced_review::due;
 use faultlab::lessons::{
-    COURSE, Input, LESSONS, LessonProgress, LessonStep, Progress, Tutor, lint, read_lesson,
+    COURSE, ExerciseStep, Input, LESSONS, LessonProgress, Progress, Tutor, lint, read_lesson,
 };
 use faultlab::tui::app;
 
@@ -114,8 +113,8 @@ fn progress_stored_before_the_lessons_were_rewritten_keeps_its_meaning() {
     let stored = Progress::read(include_str!("../../stored/progress/course.json")).expect("valid");
     for (name, kept) in &stored.lessons {
         let lesson = built_in(name);
-        let (tutor, run) = Tutor::resume(lesson.clone(), kept.clone());
-        let now = tutor.progress(&run);
+        let (tutor, _) = Tutor::resume(lesson.clone(), kept.clone());
+        let now = tutor.progress();
         assert_eq!(
             (&now.answers, &now.due, now.finished),
             (&kept.answers, &kept.due, kept.finished)
@@ -131,13 +130,10 @@ fn progress_stored_before_the_lessons_were_rewritten_keeps_its_meaning() {
         }
         assert!(!tutor.is_over(), "{name}");
     }
-    for card in due(&stored.lessons, u32::MAX) {
-        assert!(Tutor::review(&built_in(&card.lesson), &card.step, 1).is_some(), "{card:?}");
-    }
 }
 
 fn options(tutor: &Tutor) -> Vec<String> {
-    let asked = tutor.lesson().steps[tutor.step_index()].question().expect("a question is open");
+    let asked = tutor.exercise().steps[tutor.step_index()].question().expect("a question is open");
     asked.options.iter().map(|option| option.text().to_owned()).collect()
 }
 
@@ -154,20 +150,6 @@ fn a_review_shuffles_the_options_and_gives_the_context() {
     assert!(matches!(tutor.screen(run).blocks[..2], [Block::Text(_), Block::Question(_)]));
 }
 
-#[test]
-fn a_review_asks_for_terms_even_if_every_answer_was_right() {
-    let finished = LessonProgress { finished: 1, ..LessonProgress::default() };
-    let mut lessons = BTreeMap::from([("all-green".to_owned(), finished)]);
-    let (cards, exam) = (due(&lessons, 100), built_in("exam"));
-    assert!(!cards.is_empty());
-    for card in &cards {
-        let question = exam.question(&card.step).expect("it is an exam question");
-        assert_eq!(question.revisit.as_deref(), Some("all-green"));
-        lessons.entry(card.lesson.clone()).or_default().reviewed(&card.step, true, 100);
-    }
-    assert_eq!(due(&lessons, 100), []);
-}
-
 /// Takes the exam, answering wrongly only the questions about the lesson `weak`. Returns the seeds
 /// of the exam's runs and the text of its last page.
 fn sit_exam(attempt: u32, weak: &str) -> (Vec<u64>, String) {
@@ -175,7 +157,7 @@ fn sit_exam(attempt: u32, weak: &str) -> (Vec<u64>, String) {
     let (mut tutor, mut run) = Tutor::begin(built_in("exam"), kept);
     let mut seeds = Vec::new();
     while !tutor.is_over() {
-        if let LessonStep::Quiz(question) = tutor.lesson().steps[tutor.step_index()].clone() {
+        if let ExerciseStep::Quiz(question) = tutor.exercise().steps[tutor.step_index()].clone() {
             seeds.extend(question.scene.is_some().then(|| run.seed()));
             let is_known = question.revisit.as_deref() != Some(weak);
             let choice = question.options.iter().position(|it| Choice::is_right(it) == is_known);
@@ -206,8 +188,8 @@ fn each_attempt_at_the_exam_has_new_seeds_and_ends_with_what_to_revisit() {
 
 #[test]
 fn every_term_of_the_former_course_is_still_introduced() {
-    let terms = |lesson: faultlab::lessons::Lesson| match lesson.steps.last() {
-        Some(LessonStep::End(end)) => end.terms.clone(),
+    let terms = |lesson: faultlab::lessons::Exercise| match lesson.steps.last() {
+        Some(ExerciseStep::End(end)) => end.terms.clone(),
         _ => Vec::new(),
     };
     let current = |(name, text): &(&str, &str)| match read_lesson(name, text) {

@@ -4,13 +4,13 @@ use crossterm::event::KeyCode;
 use faultlab::lessons::page_content::Block;
 use faultlab::lessons::{COURSE, Input, LESSONS};
 use faultlab::tui::State;
-use faultlab::tui::lab::lesson_controller::LessonController;
+use faultlab::tui::lab::exercise_controller::ExerciseController;
 
 use crate::common::{former_lesson, open_former as begin, open_lesson, press, text};
 
 const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
 
-fn guide(state: &State) -> &LessonController {
+fn guide(state: &State) -> &ExerciseController {
     state.lab.as_ref().and_then(|lab| lab.exercise.as_deref()).expect("a lesson is open")
 }
 

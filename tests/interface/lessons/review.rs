@@ -89,14 +89,14 @@ fn local_view_shows_silence_instead_of_a_crash() {
     state.open_first_run();
     let lab = state.lab.as_mut().expect("a run is open");
     lab.running = false;
-    lab.session.advance_to(Instant(2_000_000), u64::MAX);
+    lab.simulate_to(Instant(2_000_000), u64::MAX);
     lab.refresh();
     let leader = lab.leader().expect("there is one");
     press(&mut state, KeyCode::Char('1'));
     let lab = state.lab.as_mut().expect("a run is open");
     lab.running = false;
-    let now = lab.session.clock();
-    lab.session.advance_to(Instant(now.0 + 100_000), u64::MAX);
+    let now = lab.session().clock();
+    lab.simulate_to(Instant(now.0 + 100_000), u64::MAX);
     lab.refresh();
     assert!(text(&mut state, 160, 48).contains("CRASHED"), "{}", text(&mut state, 160, 48));
     press(&mut state, KeyCode::Char('o'));
@@ -106,7 +106,7 @@ fn local_view_shows_silence_instead_of_a_crash() {
     assert!(!seen.to_lowercase().contains("crashed") && !seen.contains("NO LEADER"), "{seen}");
     let other = Address::Node(if leader == Address::Node(1) { 2 } else { 1 });
     let words =
-        received_messages::latest_messages(&state.lab.expect("it is open").session, &[other]);
+        received_messages::latest_messages(state.lab.expect("it is open").session(), &[other]);
     assert!(words[&leader].at.since(now) < Span::millis(10), "{words:?}");
 }
 

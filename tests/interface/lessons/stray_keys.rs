@@ -48,7 +48,8 @@ fn play(name: &str, seed: u64) -> usize {
         if page(&state).kind == "do" && is_open_task(page(&state)) {
             press_at_random(&mut state, &mut random);
             completed += usize::from(!is_open_task(page(&state)));
-            // A task of the course goes to the attempt's result, plays its solution, and skips that.
+            // A task of the course goes to the attempt's result, plays its solution, and skips
+            // that.
             for _ in 0..3 {
                 if is_open_task(page(&state)) {
                     press(&mut state, KeyCode::Char('x'));

@@ -12,7 +12,7 @@ use faultlab::lessons::lint::autoplay::Answers;
 use faultlab::lessons::lint::every_way;
 use faultlab::lessons::page_content::{Block, Reply};
 use faultlab::lessons::{
-    Choices, Input, LESSONS, Lesson, LessonProgress, LessonStep, Progress, Tutor, lint, play,
+    Choices, Exercise, ExerciseStep, Input, LESSONS, LessonProgress, Progress, Tutor, lint, play,
     read_lesson,
 };
 use faultlab::sim::{Address, CrashDurability, Span};
@@ -25,14 +25,14 @@ use crate::share::share;
 /// A lesson with one step of every kind.
 const SMALL: &str = include_str!("../../lessons/small.ron");
 
-fn small() -> Lesson {
+fn small() -> Exercise {
     read_lesson("small.ron", SMALL)
         .expect("it is a lesson")
         .into_exercise()
         .expect("it is an exercise")
 }
 
-fn first() -> Lesson {
+fn first() -> Exercise {
     read_lesson("first", include_str!("../../lessons/first.ron"))
         .expect("it is a lesson")
         .into_exercise()
@@ -40,7 +40,7 @@ fn first() -> Lesson {
 }
 
 /// Advances to the named step, using the correct answers and the first solution of each task.
-fn until(lesson: &Lesson, name: &str) -> (Tutor, Session) {
+fn until(lesson: &Exercise, name: &str) -> (Tutor, Session) {
     let (mut tutor, mut session) = Tutor::begin(lesson.clone(), LessonProgress::default());
     while lesson.steps[tutor.step_index()].name() != name {
         complete_step(lesson, &mut tutor, &mut session);
@@ -49,11 +49,11 @@ fn until(lesson: &Lesson, name: &str) -> (Tutor, Session) {
 }
 
 /// Completes one step with its correct answer or first solution.
-fn complete_step(lesson: &Lesson, tutor: &mut Tutor, session: &mut Session) {
+fn complete_step(lesson: &Exercise, tutor: &mut Tutor, session: &mut Session) {
     let at = tutor.step_index();
     let mut step = |input| tutor.step(session, input).expect("the input does something");
     match &lesson.steps[at] {
-        LessonStep::Predict(question) | LessonStep::Quiz(question) => {
+        ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
             let right = question.options.iter().position(Choice::is_right);
             step(Input::Digit(right.expect("one is right") as u8 + 1));
             step(Input::Digit(2));
@@ -61,14 +61,14 @@ fn complete_step(lesson: &Lesson, tutor: &mut Tutor, session: &mut Session) {
                 step(Input::Reason("so I think".to_owned()));
             }
         }
-        LessonStep::Do(_)
-        | LessonStep::Watch(_)
-        | LessonStep::Label(_)
-        | LessonStep::Classify(_)
-        | LessonStep::Choose(_) => {
+        ExerciseStep::Do(_)
+        | ExerciseStep::Watch(_)
+        | ExerciseStep::Label(_)
+        | ExerciseStep::Classify(_)
+        | ExerciseStep::Choose(_) => {
             step(Input::Skip);
         }
-        LessonStep::Compare(compare) => {
+        ExerciseStep::Compare(compare) => {
             step(Input::Skip);
             let right = compare.options.iter().position(Choice::is_right);
             if let Some(right) = right {
@@ -76,7 +76,7 @@ fn complete_step(lesson: &Lesson, tutor: &mut Tutor, session: &mut Session) {
                 step(Input::Digit(2));
             }
         }
-        LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => {}
+        ExerciseStep::Say(_) | ExerciseStep::Explain(_) | ExerciseStep::End(_) => {}
     }
     if tutor.step_index() == at && !tutor.is_over() {
         tutor.step(session, Input::Next).expect("the beat is done");
@@ -205,7 +205,7 @@ fn skipped_prediction_is_stored_as_unanswered() {
     let (mut tutor, mut session) = until(&lesson, "guess");
     tutor.step(&mut session, Input::Skip).expect("one key skips");
     assert_eq!(lesson.steps[tutor.step_index()].name(), "stopped");
-    let answer = &tutor.progress(&session).answers["guess"];
+    let answer = &tutor.progress().answers["guess"];
     assert_eq!((answer.choice, answer.confidence, answer.right), (None, None, false));
 }
 
@@ -285,7 +285,7 @@ fn returning_to_a_step_restores_its_state() {
     while !tutor.is_over() {
         complete_step(&lesson, &mut tutor, &mut session);
     }
-    assert_eq!(tutor.progress(&session).finished, 1);
+    assert_eq!(tutor.progress().finished, 1);
 }
 
 #[test]
@@ -325,13 +325,13 @@ fn lesson_resumes_at_the_same_step() {
     for name in ["when", "quiet", "contained", "label-error", "lost", "means"] {
         let (tutor, session) = until(&lesson, name);
         let mut progress = Progress::default();
-        progress.lessons.insert("l".to_owned(), tutor.progress(&session));
+        progress.lessons.insert("l".to_owned(), tutor.progress());
         let read = Progress::read(&progress.write()).expect("what was written can be read");
         let kept = read.lessons["l"].clone();
         let (again, run) = Tutor::resume(lesson.clone(), kept);
         assert_eq!(run.digest(), session.digest(), "{name}");
         assert_eq!(again.screen(&run), tutor.screen(&session), "{name}");
-        assert_eq!(again.progress(&run), tutor.progress(&session), "{name}");
+        assert_eq!(again.progress(), tutor.progress(), "{name}");
     }
 }
 
@@ -346,7 +346,7 @@ fn lesson_resumes_after_an_engine_change() {
     ] {
         for name in names {
             let (tutor, session) = until(&lesson, name);
-            let mut kept = tutor.progress(&session);
+            let mut kept = tutor.progress();
             for start in &mut kept.resume_point.as_mut().expect("it was left").starts {
                 start.steps += 1 + start.steps / 3;
                 start.record += 5;
@@ -354,20 +354,20 @@ fn lesson_resumes_after_an_engine_change() {
             let (again, run) = Tutor::resume(lesson.clone(), kept);
             assert_eq!(run.digest(), session.digest(), "{name}");
             assert_eq!(again.screen(&run), tutor.screen(&session), "{name}");
-            assert_eq!(again.progress(&run), tutor.progress(&session), "{name}");
+            assert_eq!(again.progress(), tutor.progress(), "{name}");
         }
     }
 }
 
 #[test]
 fn edited_lesson_resumes_and_keeps_its_answers() {
-    let (tutor, session) = until(&small(), "went-on");
-    let kept = tutor.progress(&session);
+    let (tutor, _) = until(&small(), "went-on");
+    let kept = tutor.progress();
     let mut changed = small();
     changed.seed += 1;
     let (again, _) = Tutor::resume(changed, kept);
     assert_eq!(again.step_index(), tutor.step_index());
-    assert!(again.progress(&session).answers.contains_key("guess"));
+    assert!(again.progress().answers.contains_key("guess"));
 }
 
 #[test]
@@ -375,10 +375,10 @@ fn an_edited_lesson_withholds_feedback_if_it_is_an_exam() {
     for (was_exam, is_exam, seed) in
         [(true, true, 1), (true, true, 2), (false, true, 1), (true, false, 1), (false, false, 2)]
     {
-        let original = Lesson { exam: was_exam, seed: 1, ..small() };
+        let original = Exercise { exam: was_exam, seed: 1, ..small() };
         let (mut tutor, mut session) = Tutor::begin(original, LessonProgress::default());
-        tutor.revise(&mut session, Lesson { exam: is_exam, seed, ..small() });
-        while tutor.lesson().steps[tutor.step_index()].name() != "last" {
+        tutor.revise(&mut session, Exercise { exam: is_exam, seed, ..small() });
+        while tutor.exercise().steps[tutor.step_index()].name() != "last" {
             if tutor.step(&mut session, Input::Next).is_err() {
                 tutor.step(&mut session, Input::Skip).expect("an open step can be skipped");
             }
@@ -414,7 +414,7 @@ fn only_the_first_answer_is_stored() {
         assert_eq!(page.contains("✓ Correct."), answer == 2, "{page}");
         tutor.step(&mut session, Input::Restart).expect("again");
     }
-    let kept = &tutor.progress(&session).answers["last"];
+    let kept = &tutor.progress().answers["last"];
     assert_eq!((kept.choice, kept.right), (Some(0), false));
     assert_eq!(kept.misconception.as_deref(), Some("more nodes help no more"));
 }
@@ -468,7 +468,7 @@ fn live_reload_shows_edits_and_errors() {
         assert_eq!(page.plain().contains("has an error"), new.contains("minutez"));
     }
     let lab = state.lab.as_ref().expect("the lab stays open");
-    assert_eq!(lab.session.scenario().nodes, 3, "it goes back as well");
+    assert_eq!(lab.session().scenario().nodes, 3, "it goes back as well");
     std::fs::remove_file(&file).expect("removed");
     controllers::load_user_lessons::read(&mut state);
     assert!(state.lab.is_some_and(|lab| lab.exercise.is_some()), "what was read stays open");

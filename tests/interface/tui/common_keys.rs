@@ -242,9 +242,9 @@ fn quitting_asks_exactly_when_work_would_be_lost() {
     ] {
         let mut state = open(what, keys);
         press(&mut state, "q");
-        assert_eq!(app::ends(&mut state), !has_work, "{what} {keys}");
+        assert_eq!(app::should_exit(&mut state), !has_work, "{what} {keys}");
         press(&mut state, "q");
-        assert!(app::ends(&mut state), "{what} {keys}");
+        assert!(app::should_exit(&mut state), "{what} {keys}");
     }
 }
 

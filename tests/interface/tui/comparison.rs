@@ -154,7 +154,7 @@ fn compare_key_opens_a_synchronised_run_without_the_fault() {
     let start = Start::Replay { session: Box::new(session), name: "a run".to_owned() };
     let mut state = State::new(start, Options::default());
     let lab = state.lab.as_mut().unwrap();
-    lab.session.advance_to(at(5_100), u64::MAX);
+    lab.simulate_to(at(5_100), u64::MAX);
     lab.refresh();
     app::perform(&mut state, Command::Compare);
     assert!(drawn(&state, 80, 24).contains("without F1 (n1 crashed"));
@@ -172,7 +172,7 @@ fn compare_key_opens_a_synchronised_run_without_the_fault() {
     app::tick(&mut state, 0, &mut || false);
     let lab = state.lab.as_ref().unwrap();
     let other = lab.comparison.as_ref().unwrap();
-    assert_eq!(other.run.session.clock(), lab.session.clock());
+    assert_eq!(other.run.session.clock(), lab.session().clock());
     assert_eq!((lab.faults.len(), other.faults.len()), (2, 1));
     app::perform(&mut state, Command::Back);
     assert!(state.lab.as_ref().unwrap().comparison.is_none());

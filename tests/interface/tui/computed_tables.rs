@@ -104,7 +104,7 @@ fn every_tolerance_cell_is_visible_and_described_in_full_at_80x24() {
 #[test]
 fn a_tolerance_cell_opens_its_worst_run_at_the_violation() {
     let is_violated = |state: &State| {
-        let session = &state.lab.as_ref().expect("a run is open").session;
+        let session = state.lab.as_ref().expect("a run is open").session();
         session.signals().filter_map(|signal| signal.raised()).any(Finding::violates_guarantee)
     };
     // PBFT against a Byzantine node, and against two.

@@ -59,7 +59,7 @@ fn a_restart_keeps_the_protocol_and_sharing_is_refused() {
     faultlab::tui::app::perform(&mut state, Command::Share);
     assert!(state.overlay.is_none() && state.toast.is_some(), "it cannot be shared");
     app::perform(&mut state, Command::Again);
-    let mut again = state.lab.as_ref().expect("a run is open").session.clone();
+    let mut again = state.lab.as_ref().expect("a run is open").session().clone();
     assert_eq!(again.position().steps, 0);
     again.advance_to(END, u64::MAX);
     assert_eq!(again.digest(), played().digest());

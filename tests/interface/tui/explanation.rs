@@ -23,14 +23,14 @@ fn leader_crashed() -> State {
     let mut state = State::new(Start::lab(scenario, 1, name), Options::default());
     advance(&mut state, Span::secs(1));
     let fault = FaultSpec::CrashStop { node: Target::Leader };
-    state.lab.as_mut().unwrap().session.apply(RunCommand::Inject { fault, heal_after: None });
+    state.lab.as_mut().unwrap().apply(RunCommand::Inject { fault, heal_after: None });
     state
 }
 
 fn advance(state: &mut State, span: Span) {
     let lab = state.lab.as_mut().unwrap();
     lab.running = false;
-    lab.session.advance_to(lab.session.clock() + span, u64::MAX);
+    lab.simulate_to(lab.session().clock() + span, u64::MAX);
     lab.refresh();
 }
 
@@ -78,13 +78,13 @@ fn the_open_panel_follows_a_crash_from_its_error_to_its_failure() {
 fn a_selected_step_leads_to_its_moment_and_back() {
     let mut state = leader_crashed();
     advance(&mut state, Span::secs(1));
-    let clock = |state: &State| state.lab.as_ref().unwrap().session.position().at;
+    let clock = |state: &State| state.lab.as_ref().unwrap().session().position().at;
     let before = clock(&state);
     app::perform(&mut state, Command::Why);
     screen(&mut state, (80, 24));
     app::perform(&mut state, Command::Move(Arrow::Up));
     app::perform(&mut state, Command::Open);
-    let session = &state.lab.as_ref().unwrap().session;
+    let session = state.lab.as_ref().unwrap().session();
     assert!(clock(&state) < before && clock(&state) >= session.faults()[0].0.at);
     app::perform(&mut state, Command::PreviousMilestone);
     assert_eq!(clock(&state), before);

@@ -24,7 +24,7 @@ const FSYNC_OFF: &str = "M down down down down enter esc";
 
 fn wait(state: &mut State, millis: u64) {
     let lab = state.lab.as_mut().unwrap();
-    lab.session.advance_to(lab.session.clock() + Span::millis(millis), u64::MAX);
+    lab.simulate_to(lab.session().clock() + Span::millis(millis), u64::MAX);
     lab.refresh();
 }
 

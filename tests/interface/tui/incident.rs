@@ -308,7 +308,7 @@ fn every_page_can_be_drawn_at_any_size() {
 #[ignore = "slow"]
 fn the_talk_runs_its_two_what_ifs() {
     let talk = crate::common::former_talk("facebook-2021");
-    let shown = talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {});
+    let shown = talk_rehearsal::present(&talk, KeyTiming::Hurried, |_, _| {});
     assert_eq!(talk_rehearsal::surprises(&talk, &shown), [""; 0]);
     let has = |words: [&str; 2]| shown.iter().any(|s| words.iter().all(|w| s.text().contains(w)));
     assert!(has(["WHAT IF: DNS stays up", "links cut"]));
@@ -368,8 +368,8 @@ fn a_users_fault_is_shown_and_is_not_told_as_the_documented_cascade() {
 #[ignore = "slow"]
 fn a_vote_keeps_its_answers_visible_and_the_last_slide_has_the_repair() {
     let talk = crate::common::former_talk("facebook-2021");
-    let shown = talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {});
-    let asking = shown.iter().filter(|it| it.stop.phase == talks::Phase::StepStart);
+    let shown = talk_rehearsal::present(&talk, KeyTiming::Hurried, |_, _| {});
+    let asking = shown.iter().filter(|it| it.stop.phase == talks::Phase::SlideStart);
     let asking: Vec<String> = asking.map(talk_rehearsal::RehearsedScreen::text).collect();
     assert_eq!(asking.len(), 5);
     for slide in asking {

@@ -163,7 +163,7 @@ fn rebound_keys_do_what_the_defaults_did() {
             assert!(frame(&states[0]) != before, "{link}: {default} does something");
             // The key hints differ, so draw both screens with the default keymap.
             let keymap =
-                |state: &mut State, text| assert_eq!(state.keymap.take("keys.ron", text), []);
+                |state: &mut State, text| assert_eq!(state.keymap.apply_file("keys.ron", text), []);
             keymap(&mut states[1], include_str!("../../../assets/keys.ron"));
             assert!(frame(&states[0]) == frame(&states[1]), "{link}: {rebound}");
             keymap(&mut states[1], REBOUND);
@@ -249,7 +249,7 @@ fn the_sample_keymap_in_the_manual_displaces_no_default() {
     let page = include_str!("../../../docs/lab.md");
     let sample = page.lines().find(|line| line.starts_with("{ \"run\"")).expect("a sample");
     let mut keymap = Keymap::default();
-    assert_eq!(keymap.take("keys.ron", sample), []);
+    assert_eq!(keymap.apply_file("keys.ron", sample), []);
     let keys_of_run = sample.split(']').next().expect("a list of keys");
     let added = keys_of_run.rsplit('"').nth(1).expect("it has keys");
     let defaults = include_str!("../../../assets/keys.ron");

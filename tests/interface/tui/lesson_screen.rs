@@ -3,12 +3,12 @@
 
 use crossterm::event::KeyCode;
 use faultlab::lessons::{Input, LESSONS};
-use faultlab::tui::lab::lesson_controller::LessonController;
+use faultlab::tui::lab::exercise_controller::ExerciseController;
 use faultlab::tui::{State, app};
 
 use crate::common::{open_former as begin, press, text};
 
-fn guide(state: &State) -> &LessonController {
+fn guide(state: &State) -> &ExerciseController {
     let lab = state.lab.as_ref().expect("a run is open");
     lab.exercise.as_ref().expect("a lesson leads through it")
 }
@@ -84,7 +84,7 @@ fn the_experiment_is_locked_until_the_prediction_is_made() {
     let message = state.toast.as_ref().expect("a locked key says why").text.clone();
     assert!(message.contains("make a prediction"), "{message}");
     assert!(text(&mut state, 120, 36).contains("make a prediction"));
-    assert!(state.lab.as_ref().is_some_and(|lab| lab.session.faults().is_empty()));
+    assert!(state.lab.as_ref().is_some_and(|lab| lab.session().faults().is_empty()));
     // The first digit key picks an answer, and the second picks a confidence level. Only after that
     // do digit keys inject faults.
     press(&mut state, KeyCode::Char('1'));
@@ -93,7 +93,7 @@ fn the_experiment_is_locked_until_the_prediction_is_made() {
     press(&mut state, KeyCode::Char('2'));
     assert!(text(&mut state, 120, 36).contains("or a letter"));
     press(&mut state, KeyCode::Char('f'));
-    assert!(state.lab.as_ref().is_some_and(|lab| lab.session.faults().len() == 1));
+    assert!(state.lab.as_ref().is_some_and(|lab| lab.session().faults().len() == 1));
 }
 
 /// Skips through a lesson, and returns the screen of each step as it begins and ends.
@@ -173,7 +173,7 @@ fn question_shows_the_run_but_hides_its_verdict() {
 
 #[test]
 fn experiments_before_answering_are_undone() {
-    let clock = |state: &State| state.lab.as_ref().expect("a run is open").session.clock();
+    let clock = |state: &State| state.lab.as_ref().expect("a run is open").session().clock();
     let mut state = begin("name-no-successor");
     let asked = clock(&state);
     press(&mut state, KeyCode::Char('c'));

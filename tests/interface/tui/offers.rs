@@ -51,7 +51,7 @@ fn visit(what: &str, keys: &str) -> State {
     let is_there = |_| {
         play(&mut state, "pagedown");
         let stop = state.presenter.as_ref().expect("a talk").stop;
-        app::talk_rehearsal::look(&state, stop).verdict.eq_ignore_ascii_case(headline)
+        app::talk_rehearsal::capture(&state, stop).verdict.eq_ignore_ascii_case(headline)
     };
     assert!((0..40).any(is_there), "{headline}");
     play(&mut state, keys);
@@ -223,7 +223,8 @@ fn give_another_value(state: &mut State, present: &str) {
             let digit = present[last..=last].parse::<u8>().expect("a digit") % 9 + 1;
             format!("{}{digit}{}", &present[..last], &present[last + 1..])
         }
-        // A quorum is shown as "a majority". It cannot exceed the three nodes of the smallest cluster.
+        // A quorum is shown as "a majority". It cannot exceed the three nodes of the smallest
+        // cluster.
         None => "3".to_owned(),
     };
     app::input(state, Event::Paste(value));
@@ -364,7 +365,7 @@ fn control_h_is_backspace_unless_it_is_bound() {
     let mut state = open("", "");
     let home = play(&mut state, "");
     assert_eq!(play(&mut state, "T ctrl-h"), home);
-    assert_eq!(state.keymap.take("keys.ron", r#"{ "help": ["ctrl-h"] }"#), []);
+    assert_eq!(state.keymap.apply_file("keys.ron", r#"{ "help": ["ctrl-h"] }"#), []);
     assert!(play(&mut state, "ctrl-h").contains("Help and keys"));
 }
 

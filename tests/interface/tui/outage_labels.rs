@@ -13,7 +13,7 @@ const N1: Address = Address::Node(1);
 
 /// Returns the text of the details panes, the sequence diagram and the narration.
 fn shown(lab: &Lab) -> String {
-    let (session, active) = (&lab.session, lab.session.active_findings());
+    let (session, active) = (lab.session(), lab.session().active_findings());
     let (snapshot, faults) = (&lab.snapshot, &lab.faults);
     let moment = RunView { session, snapshot, active_findings: &active, faults, chains: &[] };
     let theme = Theme::default();
@@ -56,12 +56,12 @@ fn frames(fault: FaultSpec) -> (Vec<String>, bool) {
     session.apply(RunCommand::Inject { fault, heal_after: Some(Span::secs(4)) });
     let mut lab = Lab::new(session, "outage".to_owned());
     let frames = (0..20).map(|_| {
-        lab.session.advance_to(lab.session.clock() + Span::millis(400), u64::MAX);
+        lab.simulate_to(lab.session().clock() + Span::millis(400), u64::MAX);
         lab.refresh();
         shown(&lab)
     });
     let frames = frames.collect();
-    (frames, lab.session.signals().any(|signal| signal.property() == "gray failure"))
+    (frames, lab.session().signals().any(|signal| signal.property() == "gray failure"))
 }
 
 #[test]

@@ -40,7 +40,7 @@ fn open(name: &str, seed: u64) -> State {
 
 fn advance(state: &mut State, millis: u64) {
     let lab = state.lab.as_mut().expect("an open run");
-    lab.session.advance_to(lab.session.clock() + Span::millis(millis), 20_000);
+    lab.simulate_to(lab.session().clock() + Span::millis(millis), 20_000);
     lab.refresh();
     state.toast = None;
 }
@@ -155,7 +155,7 @@ fn every_variant_is_named_beside_its_class() {
         let mut state = open("steady", 1);
         let lab = state.lab.as_mut().expect("an open run");
         lab.inject(variant);
-        if lab.session.faults().is_empty() {
+        if lab.session().faults().is_empty() {
             assert_eq!(variant.name, "region", "only this needs a second region");
             continue;
         }
@@ -243,7 +243,7 @@ fn a_member_reports_silence_only_for_the_period_that_was_searched() {
 fn check_details(frame: &Frame, state: &State) {
     let lab = state.lab.as_ref().expect("an open run");
     if lab.faults.iter().any(|(fault, _)| fault.origin == Origin::User) {
-        let title = &lab.session.scenario().title;
+        let title = &lab.session().scenario().title;
         frame.check(!frame.text.contains(title), "the title describes a different run");
     }
     let is_cut = |row: &Vec<char>| row.windows(2).any(|it| it[1] == '…' && it[0] != ' ');
@@ -277,7 +277,7 @@ fn check_overview(frame: &Frame, state: &State) {
         .iter()
         .any(|node| node.process_state == ProcessState::Up && node.inbox >= 8);
     frame.check(frame.headline != "RECOVERED" || !is_queued, "recovered above a long queue");
-    if lab.session.scenario().services().is_none() {
+    if lab.session().scenario().services().is_none() {
         frame.check(!frame.text.contains('…'), "clipped text");
         if frame.picture().contains(['┌', '┏']) {
             let crashed = lab
@@ -392,7 +392,7 @@ fn finish_reruns(state: &mut State) {
 }
 
 fn clock(state: &State) -> u64 {
-    state.lab.as_ref().expect("an open run").session.clock().0
+    state.lab.as_ref().expect("an open run").session().clock().0
 }
 
 #[test]

@@ -17,7 +17,7 @@ use faultlab::tui::{State, app};
 use crate::common::{FORMER_TALKS, former_talk, text};
 
 /// The position of the first audience question in the built-in talk `silence`.
-const QUESTION: TalkPosition = TalkPosition::step_start(1);
+const QUESTION: TalkPosition = TalkPosition::slide_start(1);
 
 fn open(name: &str, stop: TalkPosition, keys: &str) -> State {
     let mut show = Presenter::new(name.to_owned(), former_talk(name));
@@ -69,18 +69,18 @@ fn remote_buttons_blank_the_screen_and_never_leave_the_talk() {
 #[test]
 fn arrows_move_through_the_talk() {
     for (on, back) in [("right", "left"), ("down", "up"), ("pagedown", "pageup")] {
-        let mut state = open("silence", TalkPosition::step_end(0), "");
+        let mut state = open("silence", TalkPosition::slide_end(0), "");
         press(&mut state, on);
         assert_eq!(show(&state).stop, QUESTION);
         press(&mut state, back);
-        assert_eq!(show(&state).stop, TalkPosition::step_end(0));
+        assert_eq!(show(&state).stop, TalkPosition::slide_end(0));
     }
 }
 
 #[test]
 fn an_experiment_has_the_keys_of_the_lab_and_ends_at_the_same_step() {
     for ends in ["r", "f5", "esc esc esc esc"] {
-        let mut state = open("silence", TalkPosition::step_end(0), "");
+        let mut state = open("silence", TalkPosition::slide_end(0), "");
         let before = screen(&mut state);
         press(&mut state, "x right . 1");
         assert!(screen(&mut state).contains("experiment"));
@@ -97,12 +97,12 @@ fn answering_never_injects_a_fault() {
         press(&mut state, keys);
         let shown = screen(&mut state);
         assert!(shown.contains("A  All of them") && shown.contains("C  The one"), "{shown}");
-        assert!(state.lab.as_ref().unwrap().session.commands().is_empty(), "{keys}");
+        assert!(state.lab.as_ref().unwrap().session().commands().is_empty(), "{keys}");
     }
     let mut state = open("silence", QUESTION, "");
     press(&mut state, "pagedown 1 8 8");
     assert_eq!(
-        state.lab.as_ref().unwrap().session.commands().len(),
+        state.lab.as_ref().unwrap().session().commands().len(),
         1,
         "only the talk's own fault"
     );
@@ -111,11 +111,11 @@ fn answering_never_injects_a_fault() {
 #[test]
 fn a_fault_after_a_failover_targets_the_new_leader() {
     for beat in [2, 4, 7] {
-        let mut state = open("silence", TalkPosition::step_end(beat), "");
+        let mut state = open("silence", TalkPosition::slide_end(beat), "");
         press(&mut state, "1");
         app::tick(&mut state, 33_000, &mut || true);
         press(&mut state, ". .");
-        let n3 = &state.lab.as_ref().unwrap().session.snapshot().nodes[2];
+        let n3 = &state.lab.as_ref().unwrap().session().snapshot().nodes[2];
         assert_eq!(n3.process_state, ProcessState::Down, "step {beat}");
     }
 }
@@ -152,14 +152,14 @@ fn invalid_counts_are_refused_without_trapping_the_speaker() {
     press(&mut state, "pagedown");
     assert_eq!(
         (show(&state).stop, votes(&state).second),
-        (TalkPosition::step_end(1), vec![1, 9, 0])
+        (TalkPosition::slide_end(1), vec![1, 9, 0])
     );
 }
 
 #[test]
 #[ignore = "slow"]
 fn votes_are_bars_as_long_as_their_shares() {
-    for (name, stop) in [("silence", QUESTION), ("facebook-2021", TalkPosition::step_start(1))] {
+    for (name, stop) in [("silence", QUESTION), ("facebook-2021", TalkPosition::slide_start(1))] {
         let mut state = open(name, stop, "");
         press(&mut state, "6 space 3 space 1 enter");
         assert!(!screen(&mut state).contains("60%"));
@@ -184,8 +184,8 @@ fn answers_and_explanations_are_whole_on_a_small_screen() {
     for name in FORMER_TALKS {
         let talk = former_talk(name);
         let mut state = open(name, TalkPosition::TITLE, "");
-        for stop in talk.stops().filter(|stop| stop.phase == Phase::StepEnd) {
-            let Some(question) = &talk.slides[stop.step_index].poll else { continue };
+        for stop in talk.stops().filter(|stop| stop.phase == Phase::SlideEnd) {
+            let Some(question) = &talk.slides[stop.slide].poll else { continue };
             controllers::navigate_talk::jump_to(&mut state, stop);
             let shown = screen(&mut state).split_whitespace().collect::<Vec<_>>().join(" ");
             for answer in &question.answers {
@@ -205,13 +205,13 @@ fn talk_keys_can_be_rebound() {
     press(&mut state, "space enter pageup x");
     assert_eq!((show(&state).stop, show(&state).is_blank), (QUESTION, true));
     let twice = r#"{ "talk-next": ["n"], "talk-blank": ["n"] }"#;
-    let error = Keymap::default().take("keys.ron", twice).remove(0);
+    let error = Keymap::default().apply_file("keys.ron", twice).remove(0);
     assert_eq!(error.message, "the key `n` is bound to `talk-next` and to `talk-blank`");
 }
 
 #[test]
 fn touch_buttons_move_through_a_talk() {
-    let mut state = open("silence", TalkPosition::step_end(0), "");
+    let mut state = open("silence", TalkPosition::slide_end(0), "");
     let buttons = touch_buttons::of(&state);
     assert!(buttons.iter().all(|button| Button::parse_key(&button.key).is_some()), "{buttons:?}");
     press(&mut state, &buttons.iter().find(|button| button.label == "next").unwrap().key);

@@ -14,11 +14,11 @@ fn crashed() -> State {
     state.open_first_run();
     let lab = state.lab.as_mut().expect("a run is open");
     lab.running = false;
-    lab.session.advance_to(Instant(286_000), u64::MAX);
+    lab.simulate_to(Instant(286_000), u64::MAX);
     lab.refresh();
     press(&mut state, KeyCode::Char('1'));
     let lab = state.lab.as_mut().expect("it is still open");
-    lab.session.advance_to(Instant(6_000_000), u64::MAX);
+    lab.simulate_to(Instant(6_000_000), u64::MAX);
     lab.refresh();
     state
 }
@@ -75,8 +75,10 @@ fn enter_expands_the_events_around_the_selected_row() {
     let mut state = crashed();
     press(&mut state, KeyCode::Char('c'));
     let lab = state.lab.as_mut().expect("a run is open");
-    let stopped =
-        lab.session.milestones().find(|one| matches!(one.event, MilestoneEvent::StateChanged(..)));
+    let stopped = lab
+        .session()
+        .milestones()
+        .find(|one| matches!(one.event, MilestoneEvent::StateChanged(..)));
     lab.event = stopped.map(|stopped| stopped.record);
     assert!(!text(&mut state, 100, 30).contains("n3: election timeout"));
     press(&mut state, KeyCode::Enter);

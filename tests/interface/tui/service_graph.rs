@@ -51,7 +51,7 @@ fn open(services: &str, fault: &str, rest: &str) -> State {
 /// Advances the simulation to `second` and returns the screen's text.
 fn screen(state: &mut State, second: u64, size: (u16, u16)) -> String {
     let lab = state.lab.as_mut().expect("an open run");
-    lab.session.advance_to(Instant(second * 1_000_000), u64::MAX);
+    lab.simulate_to(Instant(second * 1_000_000), u64::MAX);
     lab.refresh();
     let mut buffer = Buffer::empty(Rect::new(0, 0, size.0, size.1));
     (state.size, state.toast) = (size, None);

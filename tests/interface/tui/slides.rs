@@ -8,7 +8,7 @@ use crate::share::share;
 use faultlab::lab::Replay;
 use faultlab::talks::{self, Phase, TALKS, TalkPosition, read_talk};
 use faultlab::tui::app::controllers::navigate_talk::jump_to;
-use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, rehearse, surprises};
+use faultlab::tui::app::talk_rehearsal::{KeyTiming, present, rehearse, surprises};
 use faultlab::tui::input::keymap::parse;
 use faultlab::tui::screen_context::builtin_content;
 use faultlab::tui::screen_context::startup_options::{Options, Shared};
@@ -62,7 +62,7 @@ fn builtin_slides_are_short_true_and_whole() {
         for stop in talk.stops() {
             jump_to(&mut state, stop);
             let small = text(&mut state, 80, 24);
-            let answers = talk.slides[stop.step_index]
+            let answers = talk.slides[stop.slide]
                 .poll
                 .iter()
                 .flat_map(|it| &it.answers)
@@ -116,7 +116,7 @@ fn a_mistake_is_reported_at_its_slide() {
 #[test]
 fn an_answer_is_told_only_once_the_run_has_shown_it() {
     let mut state = open("talk/blocking/3");
-    assert_eq!(state.presenter.as_ref().unwrap().stop, TalkPosition::step_start(2));
+    assert_eq!(state.presenter.as_ref().unwrap().stop, TalkPosition::slide_start(2));
     let is_told = |state: &mut State| ["✓", "keep the key"].map(|it| words(state).contains(it));
     assert_eq!(is_told(&mut state), [false; 2]);
     let mut state = open("talk/silence/2");
@@ -181,13 +181,13 @@ fn keys_alone_make_five_slides_of_the_same_run() {
     let made = nodes(state.lab.as_ref().unwrap().session());
     press(&mut state, "s pagedown");
     let talk = state.presenter.as_ref().unwrap().talk.clone();
-    let headlines: Vec<_> = give(&talk, KeyTiming::Hurried, |_, _| {})
+    let headlines: Vec<_> = present(&talk, KeyTiming::Hurried, |_, _| {})
         .into_iter()
         .skip(1)
         .map(|it| it.verdict)
         .collect();
     assert_eq!(headlines, ["WRITE", "LOST", "CRASH", "TIMEOUT", "FAULT"]);
-    assert_eq!(nodes(&talk.simulate_to(TalkPosition::step_end(4), None)), made);
+    assert_eq!(nodes(&talk.simulate_to(TalkPosition::slide_end(4), None)), made);
 }
 
 #[test]
@@ -200,12 +200,11 @@ fn the_lab_shows_a_homework_and_whether_it_is_solved() {
             && shown.contains("FAILURE"),
         "{shown}"
     );
-    let session = &mut state.lab.as_mut().unwrap().session;
-
-    session.apply(faultlab::lab::RunCommand::Set { switch: "read_index".to_owned(), on: false });
+    let lab = state.lab.as_mut().unwrap();
+    lab.apply(faultlab::lab::RunCommand::Set { switch: "read_index".to_owned(), on: false });
     state.lab.as_mut().unwrap().refresh();
     press(&mut state, "8 c");
-    state.lab.as_mut().unwrap().session.advance_to(faultlab::sim::Instant(3_000_000), u64::MAX);
+    state.lab.as_mut().unwrap().simulate_to(faultlab::sim::Instant(3_000_000), u64::MAX);
     assert!(words(&mut state).contains("✓ SOLVED"));
     press(&mut state, "r r");
     assert!(words(&mut state).contains("NOT SOLVED"));
@@ -214,7 +213,7 @@ fn the_lab_shows_a_homework_and_whether_it_is_solved() {
 /// Returns the colour of the first large letter.
 fn headline_colour(link: &str, slide: usize) -> ratatui::style::Color {
     let mut state = open(link);
-    jump_to(&mut state, TalkPosition::step_end(slide - 1));
+    jump_to(&mut state, TalkPosition::slide_end(slide - 1));
     let mut buffer = Buffer::empty(Rect::new(0, 0, 100, 30));
     app::draw::draw(&state, buffer.area, &mut buffer);
     buffer.content.iter().find(|it| it.symbol() == "█").unwrap().fg
@@ -245,13 +244,14 @@ fn a_question_keeps_the_picture_and_a_new_run_is_announced() {
         jump_to(&mut state, stop);
         text(&mut state, 100, 30).lines().map(str::to_owned).collect::<Vec<_>>()
     };
-    let (before, asking) = (shown(TalkPosition::step_end(1)), shown(TalkPosition::step_start(2)));
+    let (before, asking) = (shown(TalkPosition::slide_end(1)), shown(TalkPosition::slide_start(2)));
     assert_eq!(before[1..25], asking[1..25]);
     assert!(
         asking.concat().matches("locks  k1").count() == 2
             && asking.concat().contains("What will n2 do?")
     );
-    let is_new = [0, 1, 2, 3, 4].map(|it| shown(TalkPosition::step_end(it))[0].contains("NEW RUN"));
+    let is_new =
+        [0, 1, 2, 3, 4].map(|it| shown(TalkPosition::slide_end(it))[0].contains("NEW RUN"));
     assert_eq!(is_new, [false, true, false, false, true]);
 }
 
@@ -282,7 +282,7 @@ fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
     for waited_ms in (600..1_000).step_by(23) {
         let mut state = open("two-phase-commit");
         let lab = state.lab.as_mut().unwrap();
-        lab.session.advance_to(faultlab::sim::Instant(waited_ms * 1_000), u64::MAX);
+        lab.simulate_to(faultlab::sim::Instant(waited_ms * 1_000), u64::MAX);
         lab.refresh();
         press(&mut state, "m");
         let stopped = words(&mut state);
@@ -296,7 +296,7 @@ fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
         let seen = words(&mut state);
         (0..60).for_each(|_| press(&mut state, "."));
         press(&mut state, "1 s pagedown");
-        jump_to(&mut state, TalkPosition::step_end(0));
+        jump_to(&mut state, TalkPosition::slide_end(0));
         let slide = text(&mut state, 140, 44);
         assert!(seen.contains("write A") && slide.contains("write A"), "{slide}");
         let count = |label| slide.matches(label).count();
@@ -312,7 +312,7 @@ fn the_chart_of_the_facebook_talk_is_at_zero_where_its_headline_says_so() {
     let mut state = open("talk/facebook-2021");
     for (slide, is_down) in [(0, [false; 2]), (2, [false, true]), (4, [true; 2]), (10, [false; 2])]
     {
-        jump_to(&mut state, TalkPosition::step_end(slide));
+        jump_to(&mut state, TalkPosition::slide_end(slide));
         for (width, height) in [(100, 30), (120, 36), (200, 60)] {
             let screen = text(&mut state, width, height);
             let floors = screen.lines().filter(|it| it.contains(" 0%┤"));

@@ -29,7 +29,7 @@ fn press(state: &mut State, keys: &str) {
         } else {
             app::input(state, parse(key).unwrap());
         }
-        app::ends(state);
+        app::should_exit(state);
         text(state, 80, 24);
     }
 }

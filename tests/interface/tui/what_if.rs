@@ -406,7 +406,7 @@ fn slide(talk: &str, headline: &str) -> State {
     for _ in 0..40 {
         play(&mut state, "pagedown");
         let stop = state.presenter.as_ref().expect("a talk").stop;
-        if app::talk_rehearsal::look(&state, stop).verdict.eq_ignore_ascii_case(headline) {
+        if app::talk_rehearsal::capture(&state, stop).verdict.eq_ignore_ascii_case(headline) {
             return state;
         }
     }

@@ -84,8 +84,8 @@ fn out_of_band_access_avoids_the_site_visit() {
 fn the_bug_is_latent_until_the_command_and_the_repair_does_not_fix_it() {
     let mut session = Session::new(scenario(), 2);
     for (second, stage) in [
-        (0, FaultStatus::Dormant),
-        (8, FaultStatus::Dormant),
+        (0, FaultStatus::Latent),
+        (8, FaultStatus::Latent),
         (9, FaultStatus::Active),
         (330, FaultStatus::Active),
     ] {

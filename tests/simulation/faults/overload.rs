@@ -75,8 +75,8 @@ fn retry_storm_outlasts_its_trigger_unless_retries_are_limited() {
     assert_eq!(cured(|of| of.mechanisms.push(Mechanism::LoadShedding)), State::Stalled);
 }
 
-/// A retry budget keeps retries from refilling a queue, but the requests that are in it must still be
-/// served. After a large surge, that takes longer than `progress` allows.
+/// A retry budget keeps retries from refilling a queue, but the requests that are in it must still
+/// be served. After a large surge, that takes longer than `progress` allows.
 #[test]
 #[ignore = "slow"]
 fn retry_budget_ends_a_storm_but_does_not_empty_the_queue() {

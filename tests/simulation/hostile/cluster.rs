@@ -64,8 +64,8 @@ pub struct Cluster {
     pub are_byzantine_from_start: bool,
     /// The nodes that fail and never heal. The others are enough to make progress.
     pub lost: Vec<u64>,
-    /// The faults besides a crash that may keep a lost node away. It then still exists, which breaks
-    /// any property that is about all nodes, such as convergence.
+    /// The faults besides a crash that may keep a lost node away. It then still exists, which
+    /// breaks any property that is about all nodes, such as convergence.
     pub lasting_kinds: Vec<Kind>,
     /// When the lost nodes fail, in milliseconds. `None` is any time during the storm.
     pub lost_at: Option<u64>,

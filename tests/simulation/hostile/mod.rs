@@ -2,9 +2,9 @@
 //!
 //! A seed draws a cluster with its settings (`clusters`), and a schedule of a few kinds of fault
 //! (`schedule`). The run must keep every safety property that the protocol lists, and the nodes'
-//! internal invariants. In the liveness phase that follows, only enough nodes heal, and new requests
-//! must succeed (`judge`). A failure is printed as a shrunk scenario file. Service graphs have
-//! their own cases and judge (`graphs`).
+//! internal invariants. In the liveness phase that follows, only enough nodes heal, and new
+//! requests must succeed (`judge`). A failure is printed as a shrunk scenario file. Service graphs
+//! have their own cases and judge (`graphs`).
 //!
 //! `FAULTLAB_SEEDS`, such as `17` or `5001..=9000`, replaces the usual seeds.
 

@@ -35,7 +35,8 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// Unless writes `may_abort`, a refusal is the response of a write-once register that has a value.
+    /// Unless writes `may_abort`, a refusal is the response of a write-once register that has a
+    /// value.
     pub fn new(calm: Instant, may_abort: bool) -> Requests {
         let refusal = if may_abort { Status::Aborted } else { Status::Succeeded };
         Requests { calm, refusal, all: Vec::new(), open: BTreeMap::new() }
@@ -60,7 +61,8 @@ impl Requests {
         }
     }
 
-    /// Returns whether reads and writes have been succeeding for a while, with no older request open.
+    /// Returns whether reads and writes have been succeeding for a while, with no older request
+    /// open.
     pub fn have_recovered(&self) -> bool {
         let last_failure = self.all.iter().rposition(|request| request.status == Status::Failed);
         let since = &self.all[last_failure.map_or(0, |index| index + 1)..];

@@ -6,7 +6,7 @@
 use std::ops::ControlFlow;
 
 use faultlab::lab::scenario::builtin;
-use faultlab::lab::{Scenario, Trial, read_described, read_scenario};
+use faultlab::lab::{Scenario, Trial, read_scenario, read_scenario_file};
 use faultlab::oracles::{State, Verdict};
 use faultlab::sim::{
     Address, ClientReport, DropReason, EventKind, Instant, Record, Span, TraceLevel,
@@ -190,7 +190,7 @@ fn retries_sustain_an_outage_only_above_database_capacity() {
 /// Runs each variation in a scenario file's `what_if` list, and describes those that do not have
 /// their expected outcome.
 fn unmet_what_ifs(text: &str) -> Vec<String> {
-    let described = read_described("test", text).unwrap_or_else(|report| panic!("{report}"));
+    let described = read_scenario_file("test", text).unwrap_or_else(|report| panic!("{report}"));
     let unmet = described.what_if.iter().filter(|what_if| !what_if.is_met(1));
     unmet.map(ToString::to_string).collect()
 }

@@ -357,7 +357,14 @@ fn current_and_former_field_names_give_the_same_scenario() {
         "b": ()"#;
     let scenario = read(&text(current, &[], 1));
     assert_eq!(scenario, read(&text(former, &[], 1)));
-    assert!(!scenario.to_ron().contains("service_time"), "replays hash the former names");
+    let saved = scenario.to_ron();
+    for name in former.split(['(', ' ']).filter(|word| word.ends_with(':') && !word.contains('"')) {
+        assert!(!saved.contains(&format!(" {name}")), "`{name}` is a former name:\n{saved}");
+    }
+    assert_eq!(read(&saved), scenario);
+    // Saved scenarios can have both names of the service time, of which the current one counts.
+    let both = current.replace("service_time:", r#"takes: "7ms", service_time:"#);
+    assert_eq!(read(&text(&both, &[], 1)), scenario);
     let wrong = text(&current.replace("failure_threshold: 1", "failure_threshold: 0"), &[], 1);
     let report = read_scenario("test", &wrong).expect_err("0 is out of range");
     assert_eq!(report.line, 6, "{report}");

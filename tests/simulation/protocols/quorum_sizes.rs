@@ -34,7 +34,9 @@ fn commits(scenario: &Scenario, running: usize) -> bool {
         session.advance_to(Instant(1_000_000), u64::MAX);
     }
     let scene = session.snapshot();
-    let mut voters = scenario.deciders(&scene.nodes).nodes;
+    let (addresses, _) = scenario.quorum(true);
+    let mut voters: Vec<_> =
+        scene.nodes.iter().filter(|it| addresses.contains(&it.address)).collect();
     voters.sort_by_key(|node| !node.status.role.is_leading());
     for node in &voters[running..] {
         let fault = FaultSpec::CrashStop { node: Target::Node(node.address) };
@@ -72,10 +74,7 @@ fn a_write_commits_with_exactly_the_quorum_and_not_with_one_node_fewer() {
                  workload: Register(clients: 3, rate_per_second: 10, keys: 20))"
             );
             let scenario = read_scenario("t", &text).unwrap_or_else(|report| panic!("{report}"));
-            let (voters, needed) = scenario.quorum(true);
-            let scene = Session::new(scenario.clone(), 1).snapshot();
-            let shown = scenario.deciders(&scene.nodes);
-            assert_eq!((shown.nodes.len(), shown.spare), (voters.len(), voters.len() - needed));
+            let (_, needed) = scenario.quorum(true);
             let found = [needed, needed - 1].map(|running| commits(&scenario, running));
             if found != [true, false] {
                 wrong.push(format!("{protocol}, {needed} of {nodes} nodes: {found:?}"));

@@ -292,7 +292,7 @@ fn durability_mode_decides_what_a_crash_loses() {
     ] {
         let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
         let primitives = vec![
-            FaultPrimitive::Disk { node: only(1), durability: durability },
+            FaultPrimitive::Disk { node: only(1), durability },
             FaultPrimitive::Power { node: only(1), to: ProcessState::Down },
         ];
         inject(&mut world, &mut sink, crash_ms, primitives);
@@ -487,7 +487,7 @@ fn healing_reverts_only_its_own_fault() {
     let (mut world, mut sink) = new_world(TraceLevel::Nothing, |_| {});
     run(&mut world, &mut sink, 4);
     let durability = |durability| {
-        vec![(StartCondition::NOW, FaultPrimitive::Disk { node: only(1), durability: durability })]
+        vec![(StartCondition::NOW, FaultPrimitive::Disk { node: only(1), durability })]
     };
     for (k, held) in [(1, CrashDurability::UnsyncedLost), (2, CrashDurability::Wiped)] {
         let plan = Plan { steps: durability(held), ..Plan::default() };

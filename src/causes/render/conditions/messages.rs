@@ -26,7 +26,6 @@ pub(super) const fn describe_drop(reason: DropReason) -> &'static str {
         DropReason::Overflow => "dropped at a full queue",
         DropReason::Shed => "rejected by load shedding",
         DropReason::Expired => "dropped after expiring in a queue",
-        DropReason::Unsent => "never sent because the sender crashes first",
         DropReason::Checksum => "discarded for a bad checksum",
     }
 }

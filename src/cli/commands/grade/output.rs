@@ -59,7 +59,7 @@ pub(super) fn csv(rows: &[Cells]) -> Result<String> {
     }
     writer.flush()?;
     drop(writer);
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    Ok(String::from_utf8_lossy_owned(bytes))
 }
 
 /// Puts an apostrophe before a cell that a spreadsheet would evaluate as a formula.

@@ -143,8 +143,8 @@ impl Controls {
 
     /// Handles a key other than those that edit vote counts: talk navigation, quit or suspend.
     fn handle_command_key(&mut self, notes: Option<&Notes>, key: Key, answer_count: usize) {
-        // Votes are taken only before a step plays. At other times, treat the vote key as if it had
-        // no talk action.
+        // Votes are taken only before a slide plays. At other times, treat the vote key as if it
+        // had no talk action.
         let can_vote = notes.is_some_and(Notes::is_at_step_start);
         let mut talk_action =
             self.keymap.talk_action(key).filter(|action| can_vote || *action != TalkAction::Vote);
@@ -173,7 +173,7 @@ impl Controls {
             return;
         };
 
-        // Blanking the screen or returning to the step leaves the prompt open.
+        // Blanking the screen or returning to the slide leaves the prompt open.
         let ends_typing = !matches!(action, TalkAction::Blank | TalkAction::Resume);
         if ends_typing {
             let has_counts = self.counts.as_ref().is_some_and(|counts| !counts.trim().is_empty());

@@ -67,7 +67,7 @@ fn load_keymap() -> Keymap {
     let mut keymap = Keymap::default();
     let options = launch_tui::options(Vec::new(), launch_tui::DisplayOptions::default());
     if let Some((file, text)) = options.keys {
-        keymap.take(&file, &text);
+        keymap.apply_file(&file, &text);
     }
     keymap
 }

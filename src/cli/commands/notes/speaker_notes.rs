@@ -1,14 +1,14 @@
 //! The speaker notes for the current position of the running talk.
 //!
-//! A talk pauses on its title slide (`Phase::Title`), and at the start and the end of each step
-//! (`Phase::StepStart` and `Phase::StepEnd`). The steps are in `Talk::slides`.
+//! A talk pauses on its title slide (`Phase::Title`), and at the start and the end of each slide
+//! (`Phase::SlideStart` and `Phase::SlideEnd`). The slides are in `Talk::slides`.
 //!
 //! The notes have these sections, from top to bottom:
 //!
 //! - the elapsed time, compared with the plan;
-//! - the author's notes on the step;
-//! - `ASK`: the step's question for the audience (`Slide::poll`), with its answers;
-//! - `THEN` before the step plays, or `SHOWN` after: its verdict (`shows`) and caption (`says`);
+//! - the author's notes on the slide;
+//! - `ASK`: the slide's question for the audience (`Slide::poll`), with its answers;
+//! - `THEN` before the slide plays, or `SHOWN` after: its headline and caption;
 //! - `NEXT`: what the next key press shows.
 
 use crate::cli::commands::present::{self, minutes};
@@ -41,27 +41,27 @@ impl Notes {
         Ok(Some(Notes { talk, state }))
     }
 
-    /// Returns where the talk is paused, or the start of its first step if the saved position is
+    /// Returns where the talk is paused, or the start of its first slide if the saved position is
     /// not in this talk.
     fn position(&self) -> TalkPosition {
-        self.state.stop(&self.talk).unwrap_or(TalkPosition::step_start(0))
+        self.state.stop(&self.talk).unwrap_or(TalkPosition::slide_start(0))
     }
 
-    /// Returns whether the talk is paused before the current step plays, when votes can be taken.
+    /// Returns whether the talk is paused before the current slide plays, when votes can be taken.
     pub(super) fn is_at_step_start(&self) -> bool {
-        self.position().phase == Phase::StepStart
+        self.position().phase == Phase::SlideStart
     }
 
     fn is_at_title(&self) -> bool {
         self.position().phase == Phase::Title
     }
 
-    fn current_step(&self) -> &Slide {
+    fn current_slide(&self) -> &Slide {
         &self.talk.slides[self.step_index()]
     }
 
     fn step_index(&self) -> usize {
-        self.position().step_index
+        self.position().slide
     }
 
     /// Returns the audience question at the talk's current position, if any.
@@ -69,30 +69,30 @@ impl Notes {
         if self.is_at_title() {
             return None;
         }
-        self.current_step().poll.as_ref()
+        self.current_slide().poll.as_ref()
     }
 
     /// Returns the audience's votes on the current question, if any were entered.
     pub(super) fn votes(&self) -> Option<&Votes> {
-        self.state.votes.get(&self.current_step().name)
+        self.state.votes.get(&self.current_slide().name)
     }
 
     /// Lays out the notes in rows of `width` columns, with a blank row between sections.
     pub(super) fn rows(&self, width: usize) -> Vec<String> {
-        let step = self.current_step();
+        let slide = self.current_slide();
         let mut sections = vec![self.progress().map(|line| plain_rows(&line, width)).concat()];
         if self.is_at_title() {
             let text = format!("The title screen is shown. {}", self.talk.goal);
             sections.push(plain_rows(&text, width));
         } else {
-            sections.push(step.notes.lines().flat_map(|line| plain_rows(line, width)).collect());
+            sections.push(slide.notes.lines().flat_map(|line| plain_rows(line, width)).collect());
             if let Some(question) = self.question() {
                 sections.push(self.question_rows(question, width));
             }
             let label = if self.is_at_step_start() { "THEN" } else { "SHOWN" };
             sections.push(labelled_rows(
                 label,
-                &join_with_colon(&step.headline, &step.caption),
+                &join_with_colon(&slide.headline, &slide.caption),
                 width,
             ));
         }
@@ -109,7 +109,7 @@ impl Notes {
             let mark = if answer.misconception().is_none() { '►' } else { ' ' };
             let label = format!("{mark} {}", answer_letter(index));
             let vote_count = self.votes().and_then(|votes| votes.of(index));
-            let votes = vote_count.map_or_else(String::new, |count| format!("  [{count}]"));
+            let votes = vote_count.map_or_default(|count| format!("  [{count}]"));
             let text = join_with_colon(answer.text(), answer.why()) + &votes;
             rows.extend(labelled_rows(&label, &text, width));
         }
@@ -117,7 +117,7 @@ impl Notes {
     }
 
     /// Returns two status lines that compare the elapsed time with the schedule: one for the whole
-    /// talk, one for its current step.
+    /// talk, one for its current slide.
     fn progress(&self) -> [String; 2] {
         let talk = &self.talk;
         let index = self.step_index();
@@ -126,14 +126,14 @@ impl Notes {
         let talk_line =
             format!("{}   {time}   step {} of {}", talk.title, index + 1, talk.slides.len());
 
-        let step = self.current_step();
-        let planned_start = Span(talk.slides[..index].iter().map(|step| step.duration.0).sum());
-        let planned_end = planned_start + step.duration;
+        let slide = self.current_slide();
+        let planned_start = Span(talk.slides[..index].iter().map(|slide| slide.duration.0).sum());
+        let planned_end = planned_start + slide.duration;
         let plan = format!("planned {} to {}", minutes(planned_start), minutes(planned_end));
         let delay = Span(elapsed.0.saturating_sub(planned_end.0));
         let lateness =
             if delay > Span::ZERO { format!("   {} late", minutes(delay)) } else { String::new() };
-        [talk_line, format!("{}: {plan}{lateness}", step.name)]
+        [talk_line, format!("{}: {plan}{lateness}", slide.name)]
     }
 
     /// Describes what advancing the talk shows next.
@@ -141,14 +141,15 @@ impl Notes {
         let Some(next) = self.talk.after(self.position()) else {
             return "end of the talk".to_owned();
         };
-        let step = &self.talk.slides[next.step_index];
-        match (&step.poll, next.phase) {
-            // The next pause either asks a step's question, or ends a step that has asked one.
-            (Some(question), Phase::StepStart) => join_with_colon(&step.name, &question.question),
+        let slide = &self.talk.slides[next.slide];
+        match (&slide.poll, next.phase) {
+            // The next pause either asks a slide's question, or ends a slide that has asked one.
+            (Some(question), Phase::SlideStart) => join_with_colon(&slide.name, &question.question),
             (Some(_), _) => "the run continues and shows the answer".to_owned(),
-            // A step without a question is described by its caption, and its verdict if it has one.
-            _ if step.headline.is_empty() => join_with_colon(&step.name, &step.caption),
-            _ => join_with_colon(&format!("{} ({})", step.name, step.headline), &step.caption),
+            // A slide without a question is described by its caption, and its verdict if it has
+            // one.
+            _ if slide.headline.is_empty() => join_with_colon(&slide.name, &slide.caption),
+            _ => join_with_colon(&format!("{} ({})", slide.name, slide.headline), &slide.caption),
         }
     }
 }

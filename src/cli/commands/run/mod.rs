@@ -49,7 +49,8 @@ pub struct Args {
     /// token
     #[arg(value_name = "SCENARIO.ron|TOKEN")]
     what: String,
-    /// The random seed [default: 1, or an incident's or saved scenario's own]; not allowed with a replay token
+    /// The random seed [default: 1, or an incident's or saved scenario's own]; not allowed with a
+    /// replay token
     #[arg(long)]
     seed: Option<u64>,
     /// Judge the SLOs and expectations with this many consecutive seeds, starting at --seed

@@ -58,7 +58,7 @@ fn totals(level: &GroupServiceLevel) -> Json {
     let stats = level.whole_run;
     // Overdue requests are still in flight, and are not counted here.
     let ended = stats.requests - stats.overdue;
-    // The released format calls the default request type `ordinary`.
+    // The JSON calls the default request type `ordinary`.
     let is_default_kind = level.group == RequestGroup::Kind(Kind(0)) && level.name == "default";
     json!({
         "kind": if is_default_kind { "ordinary" } else { &level.name },

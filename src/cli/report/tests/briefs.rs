@@ -29,7 +29,8 @@ pub(super) fn check(verdicts: &mut Verdicts, trace: &Trace, chain: &Chain, brief
     let short = brief.lines.iter().map(|it| it.text.as_str()).collect::<Vec<_>>().join(" ");
     let example = || format!("{} {short}", brief.question);
     verdicts.judge("at most six sentences", short.split(". ").count() <= 6, example);
-    // A number before one of these words is a count, unless it is a rate. A time has three decimals.
+    // A number before one of these words is a count, unless it is a rate. A time has three
+    // decimals.
     let counted = ["times", "messages", "attempts", "calls", "writes", "retries", "waiting"];
     let all: Vec<String> = words(&short).collect();
     let has_count = all.windows(3).any(|it| {

@@ -34,7 +34,7 @@ pub(super) fn warnings(scenario: &Scenario) -> Vec<Problem> {
 /// Lists the warnings about one service or traffic source, with paths relative to it.
 fn part_warnings(graph: &ServiceGraph, part: &ResolvedService) -> Vec<Problem> {
     let mut problems = Vec::new();
-    if part.is_outside() {
+    if part.is_traffic_source() {
         problems.extend(traffic_source_warnings(&part.spec));
     }
     // A service with `updates` downloads the `release` that another service publishes.
@@ -129,7 +129,7 @@ fn dependency_warnings(
             problems.push(field_warning("max_retry_delay", reason, expected));
         }
     }
-    if caller.is_outside() && dependency.pool != default.pool {
+    if caller.is_traffic_source() && dependency.pool != default.pool {
         let reason = "each user has a connection of their own";
         problems.push(field_warning("pool", reason, "a `pool` between two services"));
     }
@@ -263,7 +263,7 @@ fn is_target(part: &ResolvedService, fault: &FaultSpec) -> bool {
     let nodes: &[Address] = match fault.target() {
         Some(Target::Node(node)) => std::slice::from_ref(node),
         Some(Target::Nodes(nodes)) => nodes,
-        _ => return !part.is_outside(),
+        _ => return !part.is_traffic_source(),
     };
     part.instances().any(|instance| nodes.contains(&instance))
 }
@@ -293,5 +293,5 @@ fn has_deadlines(graph: &ServiceGraph) -> bool {
 }
 
 fn has_calls_between_services(graph: &ServiceGraph) -> bool {
-    graph.services.iter().any(|part| !part.is_outside() && !part.dependencies.is_empty())
+    graph.services.iter().any(|part| !part.is_traffic_source() && !part.dependencies.is_empty())
 }

@@ -55,8 +55,9 @@ pub(crate) fn is_script_over(driver: &Driver, last_line_time: Instant) -> bool {
 /// Turns the idle lines into comments.
 pub(crate) fn comment_out(scenario: &mut Scenario, seed: u64) {
     while let Some(found) = find(scenario, seed) {
-        let scheduled = scenario.cues().find(|scheduled| scheduled.cue.line == found.index);
-        let Some(ScheduledLine { at, cue: idle, .. }) = scheduled else {
+        let scheduled =
+            scenario.scheduled_lines().find(|scheduled| scheduled.line.index == found.index);
+        let Some(ScheduledLine { at, line: idle, .. }) = scheduled else {
             return;
         };
         // Give up if the run ends before this line, which no comment can change. The placeholder
@@ -78,7 +79,7 @@ pub(crate) fn comment_out(scenario: &mut Scenario, seed: u64) {
 fn rewritten_line(line: Line<'_>, index: usize, idle: &ScriptLine) -> Option<String> {
     let sentence = Sentence::parse(line.text)?;
     let heals_idle_fault = idle.fault.is_some_and(|fault| sentence == Sentence::Heal(fault));
-    if index == idle.line || heals_idle_fault {
+    if index == idle.index || heals_idle_fault {
         let comment = format!("// This did nothing: {sentence}");
         return Some(match placeholder(line, &sentence) {
             Some(placeholder) => format!("{placeholder} {comment}"),

@@ -41,8 +41,8 @@ pub(crate) const USER_FAULT_PREFIX: &str = "by-hand-";
 /// records an interactive run.
 pub(crate) const SEED_COMMENT: &str = "// Run this with `--seed ";
 
-/// Reads the seed of a saved session, even if an editor has moved the comment or changed its spaces,
-/// quotes and dashes.
+/// Reads the seed of a saved session, even if an editor has moved the comment or changed its
+/// spaces, quotes and dashes.
 pub(crate) fn saved_seed(text: &str) -> Option<u64> {
     text.lines().map(|line| line.trim_start_matches(is_blank)).find_map(seed_in_comment)
 }
@@ -207,13 +207,13 @@ impl Scenario {
     }
 
     /// Lists the script's sentences with their times and faults.
-    pub(crate) fn cues(&self) -> impl Iterator<Item = ScheduledLine> {
+    pub(crate) fn scheduled_lines(&self) -> impl Iterator<Item = ScheduledLine> {
         let mut script_ids = self.fault_ids().into_iter().skip(self.faults.len());
         let mut cues = Vec::new();
         for ParsedLine { index, at, sentence, fault } in self.parsed_lines() {
             let id = if fault.is_some() { script_ids.next() } else { None };
-            let cue = ScriptLine { line: index, fault: id, sentence };
-            cues.push(ScheduledLine { at: Instant(at.0), cue, fault });
+            let line = ScriptLine { index, fault: id, sentence };
+            cues.push(ScheduledLine { at: Instant(at.0), line, fault });
         }
         cues.into_iter()
     }
@@ -223,23 +223,23 @@ impl Scenario {
 pub(crate) struct ScheduledLine {
     pub at: Instant,
     /// The line as the kernel receives it.
-    pub cue: ScriptLine,
+    pub line: ScriptLine,
     pub fault: Option<FaultSpec>,
 }
 
 /// Converts the script to inputs for the simulator.
 pub(crate) fn inputs(scenario: &Scenario) -> Vec<TimedInput> {
     let mut inputs = Vec::new();
-    for ScheduledLine { at, cue, fault } in scenario.cues() {
+    for ScheduledLine { at, line, fault } in scenario.scheduled_lines() {
         // A rerun may leave out a fault. If a script has a write, then `crash n1` and then a `drop`
         // rule, the rule must not apply to the write once the crash is left out. So put a `Settle`,
         // which only ends the previous action's rules, before each action that is a fault.
-        let is_untimed_action = at == Instant::ZERO && !cue.sentence.is_rule();
+        let is_untimed_action = at == Instant::ZERO && !line.sentence.is_rule();
         if is_untimed_action && fault.is_some() {
-            let barrier = ScriptLine { line: cue.line, fault: None, sentence: Sentence::Settle };
+            let barrier = ScriptLine { index: line.index, fault: None, sentence: Sentence::Settle };
             inputs.push(TimedInput { at, input: barrier.into_input(at) });
         }
-        inputs.push(TimedInput { at, input: cue.into_input(at) });
+        inputs.push(TimedInput { at, input: line.into_input(at) });
     }
     inputs
 }
@@ -248,8 +248,8 @@ pub(crate) fn inputs(scenario: &Scenario) -> Vec<TimedInput> {
 /// `disks` are those of Raft nodes.
 pub(crate) fn fill_disks(scenario: &Scenario, disks: &mut dyn Any) {
     let Some(disks) = disks.downcast_mut::<Vec<Option<raft::Stable>>>() else { return };
-    for ScheduledLine { cue, .. } in scenario.cues() {
-        if let Sentence::Start { node, term, log } = cue.sentence {
+    for ScheduledLine { line, .. } in scenario.scheduled_lines() {
+        if let Sentence::Start { node, term, log } = line.sentence {
             disks[node.index()] = Some(raft::Stable::with_terms(term, log));
         }
     }

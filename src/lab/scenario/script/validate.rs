@@ -222,7 +222,7 @@ pub(crate) fn idle_line(scenario: &Scenario, world: &dyn Sim) -> Option<Problem>
     // The director knows the lines that ran without effect. Add the first line that never ran: one
     // that is still queued, or else one that is scheduled after the end of the run.
     let first_pending =
-        director.and_then(|director| director.pending_lines.front()).map(|cue| cue.line);
+        director.and_then(|director| director.pending_lines.front()).map(|cue| cue.index);
     let first_after_end = scenario.script_lines().position(|line| line.at > scenario.until);
     if let Some(index) = first_pending.or(first_after_end) {
         idle_lines.push((index, Miss::NotReached));

@@ -60,12 +60,6 @@ impl FailureText {
     }
 }
 
-/// Describes a finding by its symptom rather than by the violated property: `stale read of k3`.
-pub fn found(finding: &Finding) -> String {
-    // There is no session here, so none of the cited records can be looked up.
-    headline(&Evidence::of(finding, |_| None))
-}
-
 /// Describes a finding by its symptom, like [`found`], but uses the trace records that it cites to
 /// be more specific.
 pub(crate) fn headline(evidence: &Evidence<'_>) -> String {

@@ -2,10 +2,10 @@
 //!
 //! Each action is an [`Offer`], shown as in `1-3: choose | x: give up | F: lab`. One offer stands
 //! for a whole range of keys, and holds the input of the last key. "Lab" is the label for free
-//! play, in which the learner leaves the lesson to experiment with its run.
+//! play, in which the learner leaves the exercise to experiment with its run.
 
 use crate::lessons::format::incident_steps::{CLASS_COUNT, Choose};
-use crate::lessons::format::{LessonStep, Tag, Task};
+use crate::lessons::format::{ExerciseStep, Tag, Task};
 use crate::lessons::page_content::{Input, Offer};
 use crate::lessons::tutor::learner_experiment::letter;
 use crate::lessons::tutor::{CONFIDENCE_MAX, StepState, Tutor};
@@ -60,11 +60,11 @@ impl Tutor {
             return self.question_actions(question.options.len(), step.probes().len());
         }
         match step {
-            LessonStep::Label(_) => {
+            ExerciseStep::Label(_) => {
                 vec![choose_digit(Tag::ALL.len(), "choose"), self.skip_question()]
             }
-            LessonStep::Do(task) => self.task_actions(task),
-            LessonStep::Watch(_) | LessonStep::Compare(_) => {
+            ExerciseStep::Do(task) => self.task_actions(task),
+            ExerciseStep::Watch(_) | ExerciseStep::Compare(_) => {
                 vec![offer(Input::Skip, "x", "skip ahead")]
             }
             _ => Vec::new(),
@@ -111,16 +111,16 @@ impl Tutor {
     /// Lists the actions of a step about an incident. Returns `None` if the usual ones apply.
     fn incident_actions(&self) -> Option<Vec<Offer>> {
         Some(match (self.current_step(), self.step_state) {
-            (LessonStep::Classify(_), StepState::Open) => {
+            (ExerciseStep::Classify(_), StepState::Open) => {
                 vec![choose_digit(CLASS_COUNT, "class"), offer(Input::Skip, "x", "show the answer")]
             }
             // In a `Classify` step, this state means that the class is chosen and the role is next.
-            (LessonStep::Classify(_), StepState::AwaitingConfidence(_)) => vec![
+            (ExerciseStep::Classify(_), StepState::AwaitingConfidence(_)) => vec![
                 choose_digit(Tag::ALL.len(), "role"),
                 offer(Input::Back, "backspace", "another class"),
             ],
-            (LessonStep::Choose(task), StepState::Open) => self.what_if_actions(task),
-            (LessonStep::Choose(_), StepState::EventMissed) => vec![
+            (ExerciseStep::Choose(task), StepState::Open) => self.what_if_actions(task),
+            (ExerciseStep::Choose(_), StepState::EventMissed) => vec![
                 offer(Input::Next, "enter", "continue"),
                 offer(Input::Restart, "r", "try again"),
             ],

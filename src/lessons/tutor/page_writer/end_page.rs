@@ -1,4 +1,4 @@
-//! The last page of a lesson: the score, what to revisit, and the terms that it taught.
+//! The last page of an exercise: the score, what to revisit, and the terms that it taught.
 //!
 //! The page is a list of labelled sections, in this order: the result ("Passed", "Not passed" or
 //! "Done"), "Missed", "To revisit", "Remember", "Terms", "Real outage" and "Sources". Those between
@@ -7,7 +7,7 @@
 use super::PageWriter;
 use crate::incidents;
 use crate::lab::Session;
-use crate::lessons::format::{End, LessonStep};
+use crate::lessons::format::{End, ExerciseStep};
 use crate::lessons::page_content::Block;
 use crate::lessons::tutor::{Score, Tutor};
 
@@ -45,10 +45,10 @@ impl Tutor {
         self.writer(session).ending()
     }
 
-    /// Returns the name of the next lesson, if this lesson specifies one.
+    /// Returns the name of the next lesson, if this exercise specifies one.
     pub fn next_lesson(&self) -> Option<&str> {
-        match self.lesson.steps().last()? {
-            LessonStep::End(end) => end.next.as_deref(),
+        match self.exercise.steps().last()? {
+            ExerciseStep::End(end) => end.next.as_deref(),
             _ => None,
         }
     }
@@ -63,22 +63,22 @@ impl PageWriter<'_> {
         if !missed.is_empty() {
             sections.push(Section { label: "Missed", blocks: missed });
         }
-        if tutor.lesson.exam
+        if tutor.exercise.exam
             && let Some(lessons) = lessons_to_revisit(tutor)
         {
             sections.push(Section::with_text("To revisit", lessons));
         }
-        if let LessonStep::End(end) = tutor.current_step() {
+        if let ExerciseStep::End(end) = tutor.current_step() {
             sections.extend(self.recap(end));
         }
 
-        let sources = tutor.lesson.sources.iter().cloned().map(Block::Source).collect();
+        let sources = tutor.exercise.sources.iter().cloned().map(Block::Source).collect();
         sections.push(Section { label: "Sources", blocks: sources });
         sections
     }
 
     /// Lists the scored questions that the learner got wrong. An exam gives the feedback that it
-    /// has withheld. Any other lesson only repeats the questions, and only if it is not passed.
+    /// has withheld. Any other exercise only repeats the questions, and only if it is not passed.
     fn missed_questions(&mut self) -> Vec<Block> {
         let tutor = self.tutor;
         if let Some(feedback) = &tutor.withheld_feedback {
@@ -89,14 +89,15 @@ impl PageWriter<'_> {
             return Vec::new();
         }
         let mut blocks = Vec::new();
-        for question in missed_steps(tutor).filter_map(LessonStep::question) {
+        for question in missed_steps(tutor).filter_map(ExerciseStep::question) {
             let text = self.fill_placeholders(question.question, None);
             blocks.push(Block::Text(format!("✗ {text}")));
         }
         blocks
     }
 
-    /// Returns the sections for the lesson's main point, its terms and a real outage that shows it.
+    /// Returns the sections for the exercise's main point, its terms and a real outage that shows
+    /// it.
     fn recap(&mut self, end: &End) -> Vec<Section> {
         let mut sections = Vec::new();
         if let Some(takeaway) = &end.takeaway {
@@ -112,12 +113,12 @@ impl PageWriter<'_> {
         sections
     }
 
-    /// Says whether the learner passed, with the score and the skill that the lesson teaches.
+    /// Says whether the learner passed, with the score and the skill that the exercise teaches.
     fn result(&mut self) -> Section {
         let tutor = self.tutor;
         let is_scored = tutor.score().asked > 0;
         let skill = match tutor.current_step() {
-            LessonStep::End(end) => {
+            ExerciseStep::End(end) => {
                 // `can` is a phrase such as "say what a silent server may be doing".
                 let can = end.can.trim_end_matches('.');
                 if tutor.passes() {
@@ -128,8 +129,8 @@ impl PageWriter<'_> {
                     format!("The aim is to {can}.")
                 }
             }
-            // A lesson without an `End` step has only its goal to quote.
-            _ if tutor.passes() => tutor.lesson.goal.clone(),
+            // An exercise without an `End` step has only its goal to quote.
+            _ if tutor.passes() => tutor.exercise.goal.clone(),
             _ => String::new(),
         };
         let label = match tutor.passes() {
@@ -149,7 +150,7 @@ fn score_line(tutor: &Tutor) -> String {
     let score = tutor.score();
     let skipped = tutor.scored_answers().filter(|(_, answer)| answer.choice.is_none()).count();
     let skipped = if skipped > 0 { format!(", {skipped} skipped") } else { String::new() };
-    let has_unscored_answers = tutor.first_answers.len() > score.asked && !tutor.lesson.exam;
+    let has_unscored_answers = tutor.first_answers.len() > score.asked && !tutor.exercise.exam;
     let rule = if has_unscored_answers { " Predictions and trials are not scored." } else { "" };
     let Score { right, asked } = score;
     let needed = if right < score.needed() {
@@ -160,16 +161,16 @@ fn score_line(tutor: &Tutor) -> String {
     format!("{right} of {asked} correct at the first try{skipped}.{needed}{rule}")
 }
 
-/// Lists the lessons that the exam's wrongly answered questions are about.
+/// Lists the exercises that the exam's wrongly answered questions are about.
 fn lessons_to_revisit(tutor: &Tutor) -> Option<String> {
     let names = crate::lessons::in_course_order(
-        missed_steps(tutor).filter_map(LessonStep::recommended_lesson),
+        missed_steps(tutor).filter_map(ExerciseStep::recommended_lesson),
     );
     let labels: Vec<String> = names.into_iter().map(crate::lessons::label).collect();
     (!labels.is_empty()).then(|| format!("{}.", labels.join("; ")))
 }
 
 /// Iterates over the scored steps whose first answer was wrong or skipped.
-fn missed_steps(tutor: &Tutor) -> impl Iterator<Item = &LessonStep> {
+fn missed_steps(tutor: &Tutor) -> impl Iterator<Item = &ExerciseStep> {
     tutor.scored_answers().filter(|(_, answer)| !answer.right).map(|(step, _)| step)
 }

@@ -22,7 +22,8 @@ use crate::sim::{
     Address, CallId, ClientReport, EventId, EventKind, Op, Outcome, ProtocolEvent, Record,
 };
 
-/// Maximum number of rows that a lesson page lists for one key of the store. The newest are kept.
+/// Maximum number of rows that an exercise page lists for one key of the store. The newest are
+/// kept.
 const VALUES_MAX: usize = 8;
 
 /// What a client's request did to a key.
@@ -145,7 +146,7 @@ impl<'a> KeyHistory<'a> {
 }
 
 /// Describes each access. Values are named A, B and so on, in order of their appearance in `rows`,
-/// because the texts of existing lessons refer to them by those letters.
+/// because the texts of existing exercises refer to them by those letters.
 fn describe(key: u64, rows: &[Row<'_>]) -> Vec<Block> {
     let mut seen_values = Vec::new();
     let mut blocks = Vec::new();

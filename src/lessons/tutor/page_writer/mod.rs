@@ -1,7 +1,7 @@
-//! Builds the page for the current lesson step: its content and the available actions.
+//! Builds the page for the current exercise step: its content and the available actions.
 //!
 //! [`Tutor::build_page`] creates a [`PageWriter`], whose `write_*` methods append blocks such as
-//! paragraphs, questions and events. Lesson text may have *placeholders*, such as `{crash.time}`,
+//! paragraphs, questions and events. Exercise text may have *placeholders*, such as `{crash.time}`,
 //! which are filled from the events that steps have recorded by name. The writer notes each one
 //! that it cannot fill, so that the linter can report it.
 
@@ -16,7 +16,7 @@ use crate::lab::{Names, Session};
 use crate::lessons::conditions::Match;
 use crate::lessons::format::side_runs::Compare;
 use crate::lessons::format::text_placeholders::{Field, Piece, PlaceholderValues, field, pieces};
-use crate::lessons::format::{Explain, LessonStep, Named, Task, Watch};
+use crate::lessons::format::{ExerciseStep, Explain, Named, Task, Watch};
 use crate::lessons::page_content::{Block, FREE_PLAY, Lane, Page};
 
 /// Shown while the run plays, once the learner has done enough to meet the goal.
@@ -64,9 +64,9 @@ impl Tutor {
             writer.write_current_step();
         }
         let page = Page {
-            title: self.lesson.title.clone(),
+            title: self.exercise.title.clone(),
             step_number: self.step_index + 1,
-            step_count: self.lesson.steps().len(),
+            step_count: self.exercise.steps().len(),
             kind: self.page_kind(),
             blocks: writer.blocks,
             offers: self.available_actions(),
@@ -79,7 +79,7 @@ impl Tutor {
     fn page_kind(&self) -> &'static str {
         if self.is_free_play() {
             FREE_PLAY
-        } else if self.outcome_time().is_some() && !self.lesson.exam {
+        } else if self.outcome_time().is_some() && !self.exercise.exam {
             // A question whose run plays on after the answer is a prediction, even in a `Quiz`
             // step.
             "predict"
@@ -125,12 +125,12 @@ impl PageWriter<'_> {
     /// Fills a text's placeholders, and replaces node addresses with their display names. `seen` is
     /// the event for placeholders such as `{seen.time}`.
     pub fn fill_placeholders(&mut self, text: &str, seen: Option<&Match>) -> String {
-        let lesson = &self.tutor.lesson;
+        let exercise = &self.tutor.exercise;
         let filling = PlaceholderValues {
             named_events: &self.tutor.named_events,
             seen,
-            scenario: lesson.scenario(),
-            seed: lesson.seed,
+            scenario: exercise.scenario(),
+            seed: exercise.seed,
         };
         let (text, missing) = filling.fill(text);
         self.missing_placeholders.extend(missing);
@@ -165,21 +165,21 @@ impl PageWriter<'_> {
             self.paragraph(intro);
         }
         match step {
-            LessonStep::Say(say) => self.paragraph(&say.text),
-            LessonStep::Quiz(question) if self.tutor.step_state == StepState::Complete => {
+            ExerciseStep::Say(say) => self.paragraph(&say.text),
+            ExerciseStep::Quiz(question) if self.tutor.step_state == StepState::Complete => {
                 self.write_answered_question(question.asked());
             }
-            LessonStep::Predict(question) | LessonStep::Quiz(question) => {
+            ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
                 self.write_open_question(question.asked());
             }
-            LessonStep::Do(task) => self.write_task_step(task),
-            LessonStep::Watch(watch) => self.write_watch_step(watch),
-            LessonStep::Label(label) => self.write_label_step(label),
-            LessonStep::Explain(explain) => self.write_explain_step(explain),
-            LessonStep::Compare(compare) => self.write_compare_step(compare),
-            LessonStep::Classify(classify) => self.write_classify_step(classify),
-            LessonStep::Choose(task) => self.write_choose_step(task),
-            LessonStep::End(_) => {}
+            ExerciseStep::Do(task) => self.write_task_step(task),
+            ExerciseStep::Watch(watch) => self.write_watch_step(watch),
+            ExerciseStep::Label(label) => self.write_label_step(label),
+            ExerciseStep::Explain(explain) => self.write_explain_step(explain),
+            ExerciseStep::Compare(compare) => self.write_compare_step(compare),
+            ExerciseStep::Classify(classify) => self.write_classify_step(classify),
+            ExerciseStep::Choose(task) => self.write_choose_step(task),
+            ExerciseStep::End(_) => {}
         }
     }
 
@@ -265,7 +265,7 @@ impl PageWriter<'_> {
         if let Some(prediction) = self.tutor.revealed_prediction() {
             self.write_quoting_feedback(prediction, self.tutor.answers.get(prediction.name));
             // When a single question is reviewed, stop after the feedback. The remaining text may
-            // refer to lesson steps that the review skipped.
+            // refer to exercise steps that the review skipped.
             if self.tutor.is_review() {
                 return;
             }

@@ -12,7 +12,7 @@ use super::PageWriter;
 use crate::lessons::conditions::Match;
 use crate::lessons::format::accessors::QuestionRef;
 use crate::lessons::format::text_placeholders::NOTHING;
-use crate::lessons::format::{Choice, Label, LessonStep, Tag};
+use crate::lessons::format::{Choice, ExerciseStep, Label, Tag};
 use crate::lessons::page_content::{Block, OptionState, Reply};
 use crate::lessons::progress::Answer;
 use crate::lessons::tutor::StepState;
@@ -91,7 +91,7 @@ impl PageWriter<'_> {
         question: QuestionRef<'_>,
         answer: Option<&Answer>,
     ) {
-        let is_prediction = matches!(self.tutor.current_step(), LessonStep::Explain(_));
+        let is_prediction = matches!(self.tutor.current_step(), ExerciseStep::Explain(_));
         let chosen = chosen_option(question, answer);
         self.write_replies(question, chosen, |option| {
             let is_chosen = chosen == Some(option);

@@ -46,7 +46,7 @@ impl PageWriter<'_> {
 
         let requests = english::count(successes_since(session, last_action_time), "request");
         let is_latent =
-            session.faults().last().is_some_and(|(_, status)| *status == FaultStatus::Dormant);
+            session.faults().last().is_some_and(|(_, status)| *status == FaultStatus::Latent);
         Some(if is_latent {
             format!(
                 "That fault is still latent: nothing has activated it, and {requests} succeeded."

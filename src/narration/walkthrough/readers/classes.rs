@@ -1,8 +1,9 @@
 //! Finds the key events that follow a fault of each failure class, in any protocol.
 //!
-//! Most classes make a node fall silent, and a cluster reacts to that in the same few ways, such as a
-//! failover. A walkthrough has at most four events. So each class keeps the events that set it apart,
-//! and as much of that reaction as fits. A function returns `None` if the trace lacks its events.
+//! Most classes make a node fall silent, and a cluster reacts to that in the same few ways, such as
+//! a failover. A walkthrough has at most four events. So each class keeps the events that set it
+//! apart, and as much of that reaction as fits. A function returns `None` if the trace lacks its
+//! events.
 //!
 //! A *key event* is one step of a fault's walkthrough: a `Fact`, tied to the *record* (trace event)
 //! that shows it. The other modules of `readers` each find one pattern of events, and this one
@@ -176,7 +177,8 @@ fn crash_recovery(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     Some(events)
 }
 
-/// Returns the cluster's reaction to a node that is down. If only one event fits, it is the outcome.
+/// Returns the cluster's reaction to a node that is down. If only one event fits, it is the
+/// outcome.
 fn during_downtime(trace: &Trace<'_>, free_slots: usize) -> Vec<KeyEvent> {
     let [trigger, outcome] = if let Some(loss) = QuorumLoss::find(trace) {
         [loss.attempt, loss.shortfall]

@@ -1,5 +1,5 @@
-//! Finds the key events of a failure detector (SWIM or phi accrual): how the peers of a faulty member
-//! come to suspect it, declare it dead, or trust it again.
+//! Finds the key events of a failure detector (SWIM or phi accrual): how the peers of a faulty
+//! member come to suspect it, declare it dead, or trust it again.
 //!
 //! Each pattern's function returns `None` if the trace does not have it. In the trace, the event
 //! `Buries` means that a node declares a member dead.
@@ -88,7 +88,8 @@ pub(super) fn detection(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     with_member_topic(events, member)
 }
 
-/// A node drops a request but goes on sending heartbeats, and a client gives up before any suspicion.
+/// A node drops a request but goes on sending heartbeats, and a client gives up before any
+/// suspicion.
 pub(super) fn blind_spot(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
     let records = trace.since_fault();
     if records.protocol_events().any(|(_, event)| matches!(event, ProtocolEvent::Suspects(_))) {

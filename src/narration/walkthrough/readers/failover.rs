@@ -1,5 +1,5 @@
-//! Finds the key events of a failover, in which a cluster replaces a faulty leader: by an election, a
-//! view change, a new lease, or the rotation to the next proposer.
+//! Finds the key events of a failover, in which a cluster replaces a faulty leader: by an election,
+//! a view change, a new lease, or the rotation to the next proposer.
 //!
 //! An *epoch* is a Raft term, a Paxos ballot, a view or the number of a lease.
 //!

@@ -167,7 +167,8 @@ fn corruption_from(trace: &Trace<'_>, first_store: &Record) -> Option<Vec<KeyEve
     ])
 }
 
-/// Feeds `copies` each store from `first_store` on, and finds where it has the most running holders.
+/// Feeds `copies` each store from `first_store` on, and finds where it has the most running
+/// holders.
 fn corruption_peak<'a>(
     trace: &'a Trace<'_>,
     first_store: &'a Record,

@@ -1,7 +1,8 @@
 //! A *reader* is a function that looks for one pattern of key events in the trace since a fault.
 //!
 //! For example, `failover::failover` looks for a timeout, an election and the new leader's first
-//! commit. A reader returns `None` unless the trace has its pattern, which its doc comment describes.
+//! commit. A reader returns `None` unless the trace has its pattern, which its doc comment
+//! describes.
 //!
 //! A `Pattern` names the reader for one of a protocol's experiments. For any other fault, `classes`
 //! combines the readers that work in every protocol.

@@ -1,5 +1,5 @@
-//! Finds the key events of a lost quorum: after a crash or a partition, too few voters can reach each
-//! other.
+//! Finds the key events of a lost quorum: after a crash or a partition, too few voters can reach
+//! each other.
 //!
 //! For example, four of five nodes crash. The last one times out and asks for votes, finds that it
 //! is alone, and a client's request times out. A *side* is a group of running voters that can reach

@@ -1,8 +1,8 @@
 //! Finds the key events of a node's recovery after its fault is repaired.
 //!
 //! For example: n1 restarts and has missed commits 7 to 9, steps down, discards an uncommitted
-//! entry, and catches up with the leader's log. What a node can miss depends on the protocol, so each
-//! way of catching up is tried in turn, and the first that the trace shows is used.
+//! entry, and catches up with the leader's log. What a node can miss depends on the protocol, so
+//! each way of catching up is tried in turn, and the first that the trace shows is used.
 //!
 //! The *repair* is the trace record in which the fault ends.
 
@@ -223,7 +223,8 @@ impl Recovery<'_> {
         None
     }
 
-    /// Returns, by key, each newest version that most replicas have at the repair and the node lacks.
+    /// Returns, by key, each newest version that most replicas have at the repair and the node
+    /// lacks.
     fn missed_versions(&self) -> BTreeMap<u64, NewestVersion> {
         let has_empty_disk = self.kind == RecoveryKind::EmptyDisk;
         let mut newest_versions: BTreeMap<u64, NewestVersion> = BTreeMap::new();

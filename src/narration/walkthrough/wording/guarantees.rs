@@ -1,6 +1,7 @@
 //! The text of a verdict, such as "degraded, but safe: no confirmed write is lost".
 //!
-//! It names the protocol's guarantee in a beginner's words. `formal` gives the name from the papers.
+//! It names the protocol's guarantee in a beginner's words. `formal` gives the name from the
+//! papers.
 //!
 //! A *verdict* judges a run's latest fault. The part before the colon comes from its `Outcome`. The
 //! part after it usually comes from the tables of `Phrases` below, by the property that the verdict

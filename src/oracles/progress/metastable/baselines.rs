@@ -62,7 +62,7 @@ impl Baselines {
             }
             // The fault has applied one more of its steps.
             EventKind::PrimitiveApplied { fault, .. } => {
-                *conditions.faults.entry(*fault).or_default() += 1
+                *conditions.faults.entry(*fault).or_default() += 1;
             }
             EventKind::Healed(fault) => {
                 conditions.faults.remove(fault);

@@ -55,9 +55,7 @@ impl Autoscaler {
     /// last `window`, which delays scaling down.
     fn stabilise(&mut self, instances: u16, now: Instant, window: Span) -> u16 {
         let recent = &mut self.recommendations;
-        while recent.front().is_some_and(|oldest| now.since(oldest.at) >= window) {
-            recent.pop_front();
-        }
+        while recent.pop_front_if(|oldest| now.since(oldest.at) >= window).is_some() {}
         recent.push_back(Recommendation { at: now, instances });
         recent.iter().map(|recommendation| recommendation.instances).max().unwrap_or_default()
     }

@@ -135,7 +135,8 @@ impl Step<'_> {
         if self.is_at_max_depth(request, dependency) {
             return 0;
         }
-        let (guaranteed, extra_ppm) = self.service.times(dependency, request.origin.kind()).split();
+        let (guaranteed, extra_ppm) =
+            self.service.calls_per_request(dependency, request.origin.kind()).split();
         if self.with_probability(u64::from(extra_ppm)) { guaranteed + 1 } else { guaranteed }
     }
 

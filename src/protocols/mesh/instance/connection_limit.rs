@@ -46,9 +46,7 @@ impl Connections {
 
     fn close_expired(&mut self, now: Instant) {
         for idle in self.idle.values_mut() {
-            while idle.front().is_some_and(|closes_at| *closes_at <= now) {
-                idle.pop_front();
-            }
+            while idle.pop_front_if(|closes_at| *closes_at <= now).is_some() {}
         }
     }
 

@@ -71,7 +71,10 @@ impl Backlog {
 
 /// Returns whether delivering `message` takes at most one call to a consumer, on average.
 fn is_one_call(queue: &ResolvedService, message: QueuedMessage) -> bool {
-    let calls = queue.call_order.iter().map(|&consumer| queue.times(consumer, message.kind).mean());
+    let calls = queue
+        .call_order
+        .iter()
+        .map(|&consumer| queue.calls_per_request(consumer, message.kind).mean());
     calls.sum::<f64>() <= 1.0
 }
 

@@ -92,7 +92,7 @@ impl<'a> Step<'a> {
             let callee = self.callee(dependency);
             let timeout = callee.spec.report_timeout() + callee.spec.effective_check().interval;
             for instance in callee.instances() {
-                let report_overdue = Timer::Silence { need: dependency, instance };
+                let report_overdue = Timer::Silence { dependency, instance };
                 self.arm(report_overdue, timeout);
             }
         }
@@ -164,7 +164,7 @@ impl<'a> Step<'a> {
             Timer::HealthCheck => self.start_probe(ProbeKind::Readiness),
             Timer::Liveness => self.start_probe(ProbeKind::Liveness),
             Timer::ProbeTimeout(probe) => self.abort_probe(probe),
-            Timer::Silence { need: dependency, instance } => {
+            Timer::Silence { dependency, instance } => {
                 self.on_health_reports_missed(dependency, instance);
             }
             Timer::Renew => self.revalidate_cache(),

@@ -307,7 +307,7 @@ impl Step<'_> {
     pub(super) fn on_healthy_report(&mut self, instance: Address) {
         let Some(dependency) = self.dependency_index_of(instance) else { return };
         let next_report_timeout = self.callee(dependency).spec.report_timeout();
-        let report_overdue = Timer::Silence { need: dependency, instance };
+        let report_overdue = Timer::Silence { dependency, instance };
         self.arm(report_overdue, next_report_timeout);
 
         let was_unhealthy = self.state.dependencies[dependency].balancer.join(instance);

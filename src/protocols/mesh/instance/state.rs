@@ -12,7 +12,7 @@ use super::lifecycle::Liveness;
 use super::long_outage::Recovery;
 use super::message_queue::Backlog;
 use super::readiness::Readiness;
-use crate::mechanisms::circuit_breaker::{Breaker, Ending, Permit};
+use crate::mechanisms::circuit_breaker::{Breaker, Permit};
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
 use crate::protocols::mesh::human_operators::OperatorTeam;
@@ -367,29 +367,5 @@ impl State {
     pub(super) fn attempts_of(&self, job: u32) -> impl Iterator<Item = (&u32, &Attempt)> {
         // Jobs and attempts share one ID counter, so a job's attempts have higher IDs.
         self.attempts.range(job..).filter(move |(_, attempt)| attempt.job == job)
-    }
-
-    /// Drops all active and queued work, and reports nothing. This is for library users that drive
-    /// an instance themselves. The simulator uses `Step::abandon_work`, which also re-arms the
-    /// timers of recurring tasks.
-    pub fn drop_work(&mut self) {
-        for attempt in std::mem::take(&mut self.attempts).into_values() {
-            if let Stage::Sent(permit) = attempt.stage {
-                let dependency_state = &mut self.dependencies[attempt.dependency];
-                dependency_state.balancer.finish_request(permit.node);
-                dependency_state.breaker.finish(permit, Ending::Abandoned, Instant::ZERO);
-            }
-        }
-        for dependency_state in &mut self.dependencies {
-            dependency_state.connections_in_use = 0;
-            dependency_state.waiting.clear();
-        }
-        self.busy = 0;
-        self.is_overloaded = false;
-        self.health_check_id = None;
-        self.liveness.probe = None;
-        self.connections.close_all();
-        self.queue.clear();
-        self.jobs.clear();
     }
 }

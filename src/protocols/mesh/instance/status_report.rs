@@ -83,8 +83,7 @@ pub(crate) fn node_report(
 /// Describes the connection pools that are in use: `10 of 10 to db (4 waiting)`.
 fn describe_connections(service: &ResolvedService, state: &State) -> String {
     let mut descriptions = Vec::new();
-    for dependency in 0..service.dependency_count() {
-        let pool = &state.dependencies[dependency];
+    for (dependency, pool) in state.dependencies.iter().enumerate() {
         if pool.connections_in_use == 0 {
             continue;
         }

@@ -17,9 +17,11 @@ const FORGED_SERIAL_BIT: u32 = 1 << 31;
 /// Returns the message that a Byzantine node sends instead of `msg`, if any. The forgery depends on
 /// `lie_kind`:
 ///
-/// - `Value`: puts fabricated commands into `Accept`, `VotingState` and `Teach` (catch-up) messages.
+/// - `Value`: puts fabricated commands into `Accept`, `VotingState` and `Teach` (catch-up)
+///   messages.
 /// - `Contrary`: the same forgery, but only some recipients get it.
-/// - `Denial`: hides accepted entries, and replies `VotingState` or `Accepted` instead of `Refusal`.
+/// - `Denial`: hides accepted entries, and replies `VotingState` or `Accepted` instead of
+///   `Refusal`.
 pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
     match lie_kind {
         LieKind::Value | LieKind::Opposite => forge_commands(msg),

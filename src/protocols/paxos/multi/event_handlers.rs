@@ -4,9 +4,9 @@
 //! `decide` only record in the trace what the node did and why.
 //!
 //! The leader runs phase 1 once, for all slots of the log, and then phase 2 for each slot. As an
-//! acceptor, this node answers `Prepare` with `VotingState`, and `Accept` with `Accepted`, unless it
-//! has promised a higher ballot. The proposer's handlers are in `leader.rs`, and the learner's in
-//! `learner.rs`.
+//! acceptor, this node answers `Prepare` with `VotingState`, and `Accept` with `Accepted`, unless
+//! it has promised a higher ballot. The proposer's handlers are in `leader.rs`, and the learner's
+//! in `learner.rs`.
 
 use smallvec::SmallVec;
 

@@ -72,8 +72,8 @@ pub const OPEN_MAX: u64 = 1_024;
 /// Byzantine node cannot exhaust its memory. The limit exceeds `OPEN_MAX` so that a lagging
 /// acceptor can still take part.
 pub const AHEAD_MAX: u64 = 8 * OPEN_MAX;
-/// Maximum number of decided log entries that an acceptor includes in a `VotingState`. A proposer that
-/// is further behind must catch up before it receives a promise.
+/// Maximum number of decided log entries that an acceptor includes in a `VotingState`. A proposer
+/// that is further behind must catch up before it receives a promise.
 pub const ENTRIES_MAX: u64 = 2 * OPEN_MAX;
 /// Maximum number of log entries in one catch-up response (`Teach`), so that catch-up does not
 /// saturate the link.

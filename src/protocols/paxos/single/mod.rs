@@ -52,8 +52,8 @@ pub const PATIENCE_DOUBLINGS_MAX: u8 = 2;
 #[serde(default, deny_unknown_fields)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch that users set by name")]
 pub struct PaxosSpec {
-    /// How long a proposer waits for a quorum before retrying with a higher ballot. If `proposer_backoff`
-    /// is set, this timeout doubles after each failed round, at most twice.
+    /// How long a proposer waits for a quorum before retrying with a higher ballot. If
+    /// `proposer_backoff` is set, this timeout doubles after each failed round, at most twice.
     pub timeout: SpanRange,
     /// The backoff before a preempted proposer retries. It doubles with each consecutive failure.
     pub wait: SpanRange,

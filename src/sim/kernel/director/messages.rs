@@ -137,7 +137,8 @@ impl DirectedRun<'_> {
         }
     }
 
-    /// Counts a message in every rule whose pattern it matches. Returns the first rule that acts on it.
+    /// Counts a message in every rule whose pattern it matches. Returns the first rule that acts on
+    /// it.
     fn count_against_rules(&mut self, envelope: &Envelope) -> Option<usize> {
         let MessageHeader { from, to, detail } = self.kernel.header(envelope);
         let mut first = None;
@@ -234,7 +235,7 @@ impl DirectedRun<'_> {
     pub(super) fn end_rules(&mut self) {
         self.end_applied_rules();
         for rule in self.director.rules.drain(..) {
-            self.director.misses.push((rule.script_line.line, Miss::NoMessage));
+            self.director.misses.push((rule.script_line.index, Miss::NoMessage));
         }
     }
 

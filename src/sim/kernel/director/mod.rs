@@ -149,7 +149,7 @@ impl Director {
     pub fn idle_lines(&self) -> impl Iterator<Item = (usize, Miss)> {
         let armed = self.rules.iter().filter(|rule| rule.applied.is_none());
         armed
-            .map(|rule| (rule.script_line.line, Miss::NoMessage))
+            .map(|rule| (rule.script_line.index, Miss::NoMessage))
             .chain(self.misses.iter().cloned())
     }
 
@@ -265,11 +265,11 @@ impl DirectedRun<'_> {
         let Some(script_line) = self.director.pending_lines.pop_front() else {
             return self.finish();
         };
-        let line = script_line.line;
+        let line = script_line.index;
         self.begin(script_line);
 
         let belongs_to_action =
-            |next: &mut ScriptLine| next.sentence.is_rule() || next.line == line;
+            |next: &mut ScriptLine| next.sentence.is_rule() || next.index == line;
         while let Some(script_line) = self.director.pending_lines.pop_front_if(belongs_to_action) {
             self.begin(script_line);
         }
@@ -281,7 +281,7 @@ impl DirectedRun<'_> {
         if script_line.sentence != Sentence::Settle {
             self.director.begun.push((script_line.clone(), self.kernel.next_record()));
         }
-        let line = script_line.line;
+        let line = script_line.index;
         if let Err(miss) = self.perform(script_line) {
             self.director.misses.push((line, miss));
         }

@@ -34,7 +34,7 @@ use super::{AwaitingLeader, InjectedFault, Kernel};
 use crate::sim::Span;
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::{
-    FaultId, FaultPrimitive, Lie, NodeSelector, Of, Plan, StartCondition,
+    DomainSelector, FaultId, FaultPrimitive, Lie, NodeSelector, Plan, StartCondition,
 };
 use crate::sim::injection::trigger::{AwaitingTrigger, TriggerEvent};
 use crate::sim::model::failure_domains::Domain;
@@ -554,12 +554,12 @@ impl Kernel {
 
     /// Returns the nodes in a failure domain, such as a zone, which `of` identifies by its name or
     /// by a member.
-    fn resolve_domain(&self, domain: Domain, of: &Of) -> Option<Vec<Address>> {
+    fn resolve_domain(&self, domain: Domain, of: &DomainSelector) -> Option<Vec<Address>> {
         let nodes = self.node_count as u16;
         Some(match of {
-            Of::Name(name) => self.topology.named(domain, name, nodes),
-            Of::Nodes(target) => self.topology.sharing(domain, target, nodes),
-            Of::Leader => self.topology.sharing(domain, &[self.leader()?], nodes),
+            DomainSelector::Name(name) => self.topology.named(domain, name, nodes),
+            DomainSelector::Nodes(target) => self.topology.sharing(domain, target, nodes),
+            DomainSelector::Leader => self.topology.sharing(domain, &[self.leader()?], nodes),
         })
     }
 

@@ -124,8 +124,8 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
 
     /// Starts a node from its disk.
     fn boot(&mut self, at: &StepContext, effects: &mut Vec<HostEffect>);
-    /// Returns whether a node would handle an event differently without the settings that faults have
-    /// given it. This changes nothing.
+    /// Returns whether a node would handle an event differently without the settings that faults
+    /// have given it. This changes nothing.
     fn depends_on_overrides(&self, at: &StepContext, host_event: &HostEvent) -> bool;
     /// Passes one event to a node and stores the resulting effects in `effects`, which must be
     /// empty.

@@ -6,7 +6,7 @@
 
 use super::Text;
 use crate::sim::kernel::director::Waiting;
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::lab::{Lab, NO_TOUR};
 use crate::tui::screen_context::front::Front;
@@ -34,7 +34,7 @@ fn current_run<'a>(context: &Context<'a>) -> Result<&'a Lab, Text> {
 }
 
 /// Returns the lesson that runs in the lab, if there is one.
-pub(super) fn exercise<'a>(context: &Context<'a>) -> Option<&'a LessonController> {
+pub(super) fn exercise<'a>(context: &Context<'a>) -> Option<&'a ExerciseController> {
     current_run(context).ok()?.exercise.as_deref()
 }
 
@@ -80,7 +80,7 @@ pub(super) fn outside_exercise(context: &Context<'_>) -> Result<(), Text> {
 /// Requires that the user may change the run now, for example by injecting a fault.
 pub(super) fn unlocked(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    if let Some(reason) = lab.exercise.as_deref().and_then(LessonController::locked) {
+    if let Some(reason) = lab.exercise.as_deref().and_then(ExerciseController::locked) {
         return Err(reason);
     }
     // While a comparison's other run is catching up, a command would block the screen until it has.
@@ -115,7 +115,7 @@ pub(super) fn has_dial(context: &Context<'_>) -> Result<(), Text> {
 
 pub(super) fn answered(context: &Context<'_>) -> Result<(), Text> {
     let has_open_question =
-        current_run(context)?.exercise.as_deref().is_some_and(LessonController::asks_question);
+        current_run(context)?.exercise.as_deref().is_some_and(ExerciseController::asks_question);
     require(!has_open_question, "Answer the question first.")
 }
 
@@ -126,14 +126,14 @@ pub(super) fn has_one_run(context: &Context<'_>) -> Result<(), Text> {
 
 pub(super) fn may_run(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(!lab.is_paused_by_lesson(), PAUSED)?;
+    require(!lab.is_paused_by_exercise(), PAUSED)?;
     require(!lab.is_over(), "A run ends after one hour of simulated time. Press r to restart.")
 }
 
 /// While a lesson has paused the run, the user may step only through events that have happened.
 pub(super) fn may_step(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(!lab.is_paused_by_lesson() || lab.session().in_past(), PAUSED)
+    require(!lab.is_paused_by_exercise() || lab.session().in_past(), PAUSED)
 }
 
 /// In a lesson, the user may skip ahead only after stepping back, over events that have happened.
@@ -249,7 +249,7 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
 
 /// Requires a talk that is paused at the start of a step, where its question is asked.
 pub(super) fn at_question(context: &Context<'_>) -> Result<(), Text> {
-    let is_at_question = context.presenter.is_some_and(|presenter| presenter.stop.is_step_start());
+    let is_at_question = context.presenter.is_some_and(|presenter| presenter.stop.is_slide_start());
     require(is_at_question, "No question is open.")
 }
 

@@ -180,13 +180,13 @@ pub(super) fn next_theme(state: &mut State) {
 }
 
 pub(super) fn toggle_mouse(state: &mut State) {
-    state.options.no_mouse = !state.options.no_mouse;
+    state.options.no_mouse.toggle();
     let selectable = if state.options.no_mouse { "text" } else { "nodes" };
     state.show_toast(format!("The mouse now selects {selectable}."));
 }
 
 pub(super) fn toggle_motion(state: &mut State) {
-    state.options.reduced_motion = !state.options.reduced_motion;
+    state.options.reduced_motion.toggle();
     let on_or_off = if state.options.reduced_motion { "off" } else { "on" };
     state.show_toast(format!("Message animation is {on_or_off}."));
 }

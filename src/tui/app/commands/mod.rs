@@ -1,7 +1,7 @@
 //! Defines each command once: its names, keys, help, conditions and effect.
 //!
-//! An effect needs the whole `State`, so the definitions are here, above the screens. The keymap and
-//! the screens reach them through the methods of `Command`.
+//! An effect needs the whole `State`, so the definitions are here, above the screens. The keymap
+//! and the screens reach them through the methods of `Command`.
 //!
 //! A `Definition` starts with `define` and is completed by its builder methods, in the tables of
 //! `lab` and `screens`. To learn whether a command works, call `Context::refusal`, which takes the

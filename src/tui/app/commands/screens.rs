@@ -5,8 +5,8 @@
 //! lists the conditions, and `does_with_command` names the effect.
 //!
 //! `OnCall` is the game in which the learner diagnoses an outage (a *case*), and `Debrief` is its
-//! result. `Design` is the challenge to design a system for a *brief*. A `Former` command is an
-//! older name and key for a common command.
+//! result. `Design` is the challenge to design a system for a *brief*. A `Former` command is a
+//! second name and key for a common command, which stored keymap files use.
 
 use super::conditions::{
     at_question, can_crash_receiver, has_message, has_receiver, has_timer, has_votes, in_talk,

@@ -18,8 +18,8 @@ use crate::tui::exercise::GlossaryOverlay;
 use crate::tui::input::command::Command;
 use crate::tui::input::command::TalkAction;
 use crate::tui::lab::Lab;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::lab::incident_player::Page;
-use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::overview::Picture;
 use crate::tui::screen_context::OpenScreen;
 use crate::tui::screen_context::front::Front;
@@ -159,7 +159,8 @@ fn return_home(state: &mut State) {
     state.handle_requests(vec![Request::Home]);
 
     let is_finished = state.lab.as_deref().is_some_and(|lab| {
-        lab.has_reached_goal() || lab.controlling_exercise().is_some_and(LessonController::is_over)
+        lab.has_reached_goal()
+            || lab.controlling_exercise().is_some_and(ExerciseController::is_over)
     });
     if is_finished {
         return;

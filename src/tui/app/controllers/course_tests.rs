@@ -12,7 +12,7 @@ use crate::tui::course::LessonScreen;
 use crate::tui::design::Designer;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::oncall::OnCall;
 use crate::tui::results::ExamResult;
 use crate::tui::{Options, Start, State, app};
@@ -21,7 +21,7 @@ pub(super) fn begin(name: &str) -> State {
     State::new(Start::Lesson(name.into()), Options::default())
 }
 
-pub(super) fn guide(state: &State) -> &LessonController {
+pub(super) fn guide(state: &State) -> &ExerciseController {
     state.lab.as_ref().and_then(|lab| lab.exercise.as_deref()).expect("a lesson is open")
 }
 
@@ -161,7 +161,7 @@ fn decisions(learner: u64, finished: u32) -> Vec<Decision> {
     while !tutor.is_over() {
         if let Some(asked) = tutor.current_step().question() {
             let mut lab = Lab::new(run.clone(), EXAM.to_owned());
-            lab.exercise = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor.clone())));
+            lab.exercise = Some(Box::new(ExerciseController::new(EXAM.to_owned(), tutor.clone())));
             lab.reset_view();
             state.open_run(lab);
             let answer =
@@ -209,7 +209,7 @@ fn the_exam_shows_the_values_that_a_byzantine_leader_sent_but_not_the_fault() {
     exam.steps.retain(|it| it.name() == "design-lies");
     let (tutor, run) = Tutor::begin(exam, LessonProgress::default());
     let (mut state, mut lab) = (begin(EXAM), Lab::new(run, EXAM.to_owned()));
-    lab.exercise = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor)));
+    lab.exercise = Some(Box::new(ExerciseController::new(EXAM.to_owned(), tutor)));
     lab.reset_view();
     state.open_run(lab);
     for size in [(80, 24), (120, 36)] {

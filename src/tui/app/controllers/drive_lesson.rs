@@ -15,10 +15,10 @@ use super::{
     shown_exercise_mut,
 };
 use crate::lab::Session;
-use crate::lessons::course::CourseLesson;
+use crate::lessons::course::Lesson;
 use crate::lessons::course::player::Player;
 use crate::lessons::setback::Setback;
-use crate::lessons::{Input, Lesson, LessonFile, LessonProgress, Practice, Tutor};
+use crate::lessons::{Exercise, Input, LessonFile, LessonProgress, Practice, Tutor};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::background::Background;
 use crate::tui::course::LessonScreen;
@@ -27,7 +27,7 @@ use crate::tui::input::command::{Command, Scope, UP_DOWN};
 use crate::tui::input::{Code, Key};
 use crate::tui::lab::Lab;
 use crate::tui::lab::attempt::{Attempt, Phase};
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::screen_context::builtin_content;
 use crate::tui::views::view_inputs::Drawn;
@@ -66,17 +66,12 @@ pub(super) fn resume(state: &mut State, name: &str) {
     };
 
     match lesson {
-        LessonFile::Lesson(lesson) => resume_course_lesson(state, name, lesson, file_error),
+        LessonFile::Lesson(lesson) => resume_lesson(state, name, lesson, file_error),
         LessonFile::Exercise(exercise) => resume_exercise(state, name, *exercise, file_error),
     }
 }
 
-fn resume_course_lesson(
-    state: &mut State,
-    name: &str,
-    lesson: Arc<CourseLesson>,
-    file_error: Option<String>,
-) {
+fn resume_lesson(state: &mut State, name: &str, lesson: Arc<Lesson>, file_error: Option<String>) {
     let progress = state.progress(name);
     let player = Player::resume_with(lesson, progress, state.app.meter());
     if !player.meter.commit() {
@@ -90,7 +85,7 @@ fn resume_course_lesson(
     report_setback(state, setback);
 }
 
-fn resume_exercise(state: &mut State, name: &str, lesson: Lesson, file_error: Option<String>) {
+fn resume_exercise(state: &mut State, name: &str, lesson: Exercise, file_error: Option<String>) {
     let mut progress = state.progress(name);
     if name == lessons::EXAM {
         progress.add_salt(exam::random_salt(state));
@@ -100,7 +95,7 @@ fn resume_exercise(state: &mut State, name: &str, lesson: Lesson, file_error: Op
     };
     let setback = Setback::of_tutor(&tutor, &progress);
 
-    let mut exercise = LessonController::new(name.to_owned(), tutor);
+    let mut exercise = ExerciseController::new(name.to_owned(), tutor);
     exercise.file_error = file_error;
     let mut lab = Lab::new(session, home::file_stem(name).to_owned());
     lab.exercise = Some(Box::new(exercise));
@@ -115,7 +110,7 @@ fn resume_exercise(state: &mut State, name: &str, lesson: Lesson, file_error: Op
 /// questions when it opens. Returns `None` if the learner cancels the wait.
 fn resume_tutor(
     state: &State,
-    lesson: Lesson,
+    lesson: Exercise,
     progress: LessonProgress,
 ) -> Option<(Tutor, Session)> {
     let meter = state.app.meter();
@@ -337,7 +332,7 @@ fn handle_next(state: &mut State) {
 /// Gives the input to the tutor, and shows its answer.
 fn pass_to_tutor(state: &mut State, input: Input) {
     let Some(lab) = state.shown_lab() else { return };
-    let refusal = lab.step_lesson(input);
+    let refusal = lab.step_exercise(input);
     let is_over = lab.exercise.as_deref().is_some_and(|exercise| exercise.tutor().is_over());
 
     save_progress(state);
@@ -373,7 +368,7 @@ fn save_progress(state: &mut State) {
         return;
     }
 
-    let progress = exercise.tutor().progress(lab.session());
+    let progress = exercise.tutor().progress();
     let error = state.options.save_progress(&exercise.name, &progress).err();
 
     let Some(exercise) = lab.exercise.as_deref_mut() else { return };
@@ -386,11 +381,11 @@ fn save_progress(state: &mut State) {
 
 /// Reloads the open lesson after its file has changed, if it is one of the user's own lessons.
 pub(crate) fn reload(state: &mut State) {
-    reload_course_lesson(state);
+    reload_lesson(state);
     reload_exercise(state);
 }
 
-fn reload_course_lesson(state: &mut State) {
+fn reload_lesson(state: &mut State) {
     let Some(screen) = state.app.top_as::<LessonScreen>() else { return };
     let Some(file) = load_user_lessons::find(state, &screen.name) else { return };
     let revised_lesson = file.lesson.clone();
@@ -412,9 +407,9 @@ fn reload_exercise(state: &mut State) {
 
     exercise.file_error.clone_from(&file.error);
     if let Some(LessonFile::Exercise(revised)) = &file.lesson
-        && **revised != *exercise.tutor().lesson()
+        && **revised != *exercise.tutor().exercise()
     {
-        lab.reload_lesson((**revised).clone());
+        lab.reload_exercise((**revised).clone());
         save_progress(state);
     } else {
         lab.refresh();
@@ -423,7 +418,7 @@ fn reload_exercise(state: &mut State) {
 
 /// Opens the prompt in which the learner justifies an answer, if the exercise wants that now.
 fn ask_for_a_reason(state: &mut State) {
-    if shown_exercise(state).is_some_and(LessonController::wants_a_reason) {
+    if shown_exercise(state).is_some_and(ExerciseController::wants_a_reason) {
         state.ask(Prompt::text(PromptPurpose::Reason));
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::course_tests::{begin, screen_of};
 use crate::lessons::{EXAM, Input, LessonProgress, Tutor, find};
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 
 const SIZES: [(u16, u16); 7] =
     [(80, 24), (80, 27), (90, 25), (100, 30), (120, 36), (160, 24), (200, 60)];
@@ -71,7 +71,7 @@ fn every_decision_can_be_solved_from_its_screen() {
             if let Some(asked) = tutor.current_step().question() {
                 let mut lab = Lab::new(run.clone(), EXAM.to_owned());
                 lab.exercise =
-                    Some(Box::new(LessonController::new(EXAM.to_owned(), tutor.clone())));
+                    Some(Box::new(ExerciseController::new(EXAM.to_owned(), tutor.clone())));
                 lab.reset_view();
                 state.open_run(lab);
                 let right = asked.options.iter().find(|it| it.is_right()).expect("one is").text();

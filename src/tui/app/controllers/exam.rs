@@ -32,7 +32,7 @@ pub(super) fn show_new_result(state: &mut State) {
     let Some(exam) = lab.exercise.as_deref().filter(|exercise| exercise.name == EXAM) else {
         return;
     };
-    let progress = exam.tutor().progress(lab.session());
+    let progress = exam.tutor().progress();
     if let Some(result) = ExamResult::of(&progress, &state.options) {
         state.replace_run(result);
     }
@@ -58,8 +58,8 @@ pub(super) fn open_case(state: &mut State) -> bool {
     true
 }
 
-/// Returns a number that differs between learners. A browser gives `RandomState` no randomness, so the
-/// day and the learner's answers in the course go into it too.
+/// Returns a number that differs between learners. A browser gives `RandomState` no randomness, so
+/// the day and the learner's answers in the course go into it too.
 pub(super) fn random_salt(state: &State) -> u64 {
     let today = (state.options.today)();
     let choices: Vec<_> = LESSONS

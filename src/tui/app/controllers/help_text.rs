@@ -1,13 +1,7 @@
 //! The help text for the current application state.
 
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::overlays::help::{self, Layout};
-use crate::tui::widgets::theme::StyleRole;
-
-/// Returns the help text as styled lines of at most `width` columns.
-pub fn lines(state: &State, width: usize) -> Vec<(StyleRole, String)> {
-    help::text(&state.context(), width)
-}
+use crate::tui::overlays::help::Layout;
 
 /// Returns the maximum scroll offset, in rows.
 pub fn scroll_max(state: &State) -> usize {

@@ -90,7 +90,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             Ok(())
         }),
         Command::Picture => change_run(state, |lab| {
-            lab.manual.shows_stage = !lab.manual.shows_stage;
+            lab.manual.shows_stage.toggle();
             Ok(())
         }),
         Command::Open => change_run(state, advance),

@@ -40,13 +40,13 @@ pub(super) mod try_fix;
 pub(crate) mod what_if;
 
 use crate::tui::app::state::State;
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 
 /// Returns the exercise of the run that is on the screen.
-fn shown_exercise(state: &State) -> Option<&LessonController> {
+fn shown_exercise(state: &State) -> Option<&ExerciseController> {
     state.shown_lab_ref()?.exercise.as_deref()
 }
 
-fn shown_exercise_mut(state: &mut State) -> Option<&mut LessonController> {
+fn shown_exercise_mut(state: &mut State) -> Option<&mut ExerciseController> {
     state.shown_lab()?.exercise.as_deref_mut()
 }

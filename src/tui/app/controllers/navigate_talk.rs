@@ -1,11 +1,10 @@
 //! Moves through a talk and puts its runs on the screen.
 //!
-//! A talk consists of steps. A *stop* is a position at which it pauses: the title, the start of a
-//! step (where a question may be asked), or the end of a step. `jump_to` shows a stop at once, and
-//! `play` animates the way there.
+//! A talk consists of slides. A *stop* is a position at which it pauses: the title, the start of a
+//! slide (where a question may be asked), or the end of a slide. `jump_to` shows a stop at once,
+//! and `play` animates the way there.
 //!
-//! There are two kinds of talk. In a talk of slides, each step is a slide with its own animation.
-//! In a talk without slides, each step plays part of a run in the lab's overview.
+//! A slide's figure is either an animation of its own, or part of a run in the lab's overview.
 //!
 //! The speaker can also change the run (`talk_experiments`), until `resume` restores the current
 //! stop. `talk_votes` records the audience's answers to a question.
@@ -25,8 +24,8 @@ use crate::tui::lab::incident_player::Page;
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::talk::presenter::{Presenter, TalkMode};
 
-/// Performs a presenter action, such as going to the talk's next step. While the screen is blanked,
-/// any action only unblanks it.
+/// Performs a presenter action, such as going to the talk's next slide. While the screen is
+/// blanked, any action only unblanks it.
 pub(crate) fn perform(state: &mut State, action: TalkAction) {
     let was_blank = unblank(state);
     if was_blank {
@@ -84,7 +83,7 @@ pub(super) fn is_on_script(state: &State) -> bool {
     state.is_in_lab() && presenter.is_on_script(lab)
 }
 
-/// Returns whether the screen shows the talk's current step, with nothing opened over it.
+/// Returns whether the screen shows the talk's current slide, with nothing opened over it.
 pub(super) fn is_uncovered(state: &State) -> bool {
     let Some(lab) = &state.lab else { return false };
     let shows_incident_page =
@@ -99,10 +98,10 @@ pub(super) fn is_uncovered(state: &State) -> bool {
 /// Returns whether the talk is paused at a question.
 pub(super) fn is_at_question(state: &State) -> bool {
     is_on_script(state)
-        && state.presenter.as_deref().is_some_and(|presenter| presenter.stop.is_step_start())
+        && state.presenter.as_deref().is_some_and(|presenter| presenter.stop.is_slide_start())
 }
 
-/// Returns to the talk's current step, unless it is already shown.
+/// Returns to the talk's current slide, unless it is already shown.
 pub(crate) fn resume(state: &mut State) {
     let Some(stop) = state.presenter.as_deref().map(|presenter| presenter.stop) else { return };
     if !is_uncovered(state) && !is_vote_prompt_open(state) {
@@ -141,7 +140,7 @@ fn back(state: &mut State) {
     jump_to(state, previous);
 }
 
-/// Replays the talk's current step. If the speaker has changed or left the prepared run, restores
+/// Replays the talk's current slide. If the speaker has changed or left the prepared run, restores
 /// it at the current position instead.
 fn replay_step(state: &mut State) {
     let Some(stop) = state.presenter.as_deref().map(|presenter| presenter.stop) else { return };
@@ -158,7 +157,7 @@ pub fn jump_to(state: &mut State, stop: TalkPosition) {
         let is_reached = player.reach(stop, &meter);
         if !is_reached {
             // A talk that has shown no slide yet has none to stay on, so it closes.
-            if presenter.slide.is_none() {
+            if presenter.cast.is_none() {
                 state.presenter = None;
             }
             return state.show_toast("Stopped.");
@@ -173,7 +172,7 @@ pub fn jump_to(state: &mut State, stop: TalkPosition) {
 /// Shows a position in the talk, and plays the events or the motion that lead there.
 fn play(state: &mut State, stop: TalkPosition) {
     let Some(presenter) = state.presenter.as_deref() else { return };
-    if presenter.talk.slides[stop.step_index].figure.is_cast() {
+    if presenter.talk.slides[stop.slide].figure.is_cast() {
         start_slide(state, stop);
     } else {
         play_run(state, stop);
@@ -194,22 +193,22 @@ fn start_slide(state: &mut State, stop: TalkPosition) {
 /// Applies an excerpt's commands, and plays its run up to `stop`.
 fn play_run(state: &mut State, stop: TalkPosition) {
     let Some(presenter) = state.presenter.as_deref_mut() else { return };
-    let step_start = TalkPosition::step_start(stop.step_index);
+    let step_start = TalkPosition::slide_start(stop.slide);
     let end_time = presenter.talk.time_at(stop);
-    let has_playback = stop.is_step_end() && end_time != presenter.talk.time_at(step_start);
+    let has_playback = stop.is_slide_end() && end_time != presenter.talk.time_at(step_start);
     if !has_playback {
         return jump_to(state, stop);
     }
 
-    // Apply the step's own commands. A session schedules a command one microsecond after its clock,
-    // hence the `+ 1`.
+    // Apply the slide's own commands. A session schedules a command one microsecond after its
+    // clock, hence the `+ 1`.
     let mut session = presenter.run_at(step_start);
     let commands_until_stop = presenter.talk.commands_until(stop);
     let applied_count = session.commands().len();
     for (due_us, command) in commands_until_stop.into_iter().skip(applied_count) {
         if due_us > session.clock().0 + 1 {
             // Commands can be applied only before playback starts, but this one is due in the
-            // middle of the talk's step. Skip the playback and show the step's end state.
+            // middle of the talk's slide. Skip the playback and show the slide's end state.
             return jump_to(state, stop);
         }
         session.apply(command);

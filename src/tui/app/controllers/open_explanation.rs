@@ -199,7 +199,8 @@ pub(super) fn is_error(finding: &Finding) -> bool {
     finding.grade == Severity::Deviation
 }
 
-/// Returns whether the explanation has dealt with the command. One that it has no use for closes it.
+/// Returns whether the explanation has dealt with the command. One that it has no use for closes
+/// it.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     if matches!(command, Command::Help | Command::Palette) {
         return false;

@@ -180,11 +180,6 @@ pub(crate) fn open(state: &mut State, listed: &HomeEntry) {
     state.open_or_report((state.options.open)(listed.kind, &listed.name));
 }
 
-/// Lists the runs and lessons that can be chosen.
-pub fn choices(state: &State) -> Vec<Choice<'_>> {
-    home::all_choices(&state.context())
-}
-
 /// Goes from a sub-list of the home screen back to its parent page. Returns `false` on the top
 /// page.
 pub(crate) fn back(state: &mut State) -> bool {

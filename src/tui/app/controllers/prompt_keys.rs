@@ -69,7 +69,7 @@ pub(crate) fn choose(state: &mut State, index: usize) {
     match state.overlay.take() {
         Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, index),
         Some(Overlay::Prompt(Prompt::Comparison { items, .. })) => {
-            what_if::choose(state, items, index)
+            what_if::choose(state, items, index);
         }
         Some(Overlay::Prompt(Prompt::Variant(digit))) => {
             if let Some((_, variant)) =

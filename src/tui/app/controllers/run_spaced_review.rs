@@ -11,7 +11,7 @@ use crate::lessons::review_plan::ScheduleId;
 use crate::lessons::{LESSONS, LessonProgress, Tutor, review_plan};
 use crate::tui::app::state::State;
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::{LessonController, Review, ReviewAnswer};
+use crate::tui::lab::exercise_controller::{ExerciseController, Review, ReviewAnswer};
 use crate::tui::results::ReviewResult;
 
 fn saved_progress(state: &mut State) -> BTreeMap<String, LessonProgress> {
@@ -45,7 +45,7 @@ fn next_question(state: &mut State, mut review: Review) {
         // Skip a question that no longer exists.
         if let Some((tutor, session)) = Tutor::review(review_plan::bank(), topic.question, seed) {
             let mut lab = Lab::new(session, "review".to_owned());
-            lab.exercise = Some(Box::new(LessonController::review(topic, tutor, review)));
+            lab.exercise = Some(Box::new(ExerciseController::review(topic, tutor, review)));
             lab.reset_view();
             return state.open_run(lab);
         }

@@ -130,7 +130,7 @@ impl<'a> Run<'a> {
         let lab = self.state.lab.as_mut().expect("an open run");
         let end = lab.session().clock() + Span::millis(millis);
         // Advance in slices, so that the witness reads each record before it is evicted.
-        while !lab.session.advance_to(end, 5_000) {
+        while !lab.simulate_to(end, 5_000) {
             self.witness.catch_up(lab.session());
         }
         self.witness.catch_up(lab.session());

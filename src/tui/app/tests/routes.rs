@@ -53,7 +53,8 @@ impl Run<'_> {
         self.go_to(millis);
     }
 
-    /// Checks that the open explanation has the count of its lane, and needs no fault that is cleared.
+    /// Checks that the open explanation has the count of its lane, and needs no fault that is
+    /// cleared.
     fn check_against_lanes(&mut self) {
         let (name, lab) = (self.name.clone(), &*self.lab());
         let Some(Explained { brief, .. }) = lab.explanation() else { return };

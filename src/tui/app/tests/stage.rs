@@ -8,7 +8,7 @@ use super::{Run, SCENARIOS, Tally, all_variants, default_variants, in_every_prot
 use crate::faults::{self, Variant};
 use crate::lab::scenario::facts::Leadership;
 use crate::lab::session::diagram::Body;
-use crate::lab::text::fault_descriptions::mark;
+use crate::lab::text::fault_descriptions::short_name;
 use crate::share::share;
 use crate::sim::{Address, ProcessState};
 use crate::tui::app::draw::draw;
@@ -104,7 +104,8 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
         assert!(card.contains(&format!("{} ", node.address)) && has_role, "{context}");
         let (fault, stage) = &lab.faults[0];
         let is_hit = session.targets_of(fault.id).is_some_and(|all| all.contains(&node.address));
-        let names = [faults::class(&fault.spec).title(), fault.spec.title(), mark(&fault.spec)];
+        let names =
+            [faults::class(&fault.spec).title(), fault.spec.title(), short_name(&fault.spec)];
         let is_named = names.iter().any(|name| card.contains(name));
         assert!(is_named || !is_hit || *stage == crate::lab::FaultStatus::Healed, "{context}");
     }

@@ -6,7 +6,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::lab::{RunCommand, Session};
-use crate::lessons::format::LessonStep;
+use crate::lessons::format::ExerciseStep;
 use crate::lessons::{self, Input, LessonProgress, TASKS, Tutor};
 use crate::oracles::{Severity, Signal};
 use crate::share::share;
@@ -14,7 +14,7 @@ use crate::sim::{ClientReport, EventKind, Op};
 use crate::tui::input::{Code, fault_keys};
 use crate::tui::lab::Lab;
 use crate::tui::lab::attempt::Phase;
-use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::{Options, Start, State, app};
 
 const TICK_US: u64 = 100_000;
@@ -66,7 +66,7 @@ impl Learner {
         self.0.lab.as_deref().expect("a run is open")
     }
 
-    fn lesson(&self) -> &LessonController {
+    fn lesson(&self) -> &ExerciseController {
         self.lab().exercise.as_deref().expect("a lesson is open")
     }
 
@@ -225,7 +225,7 @@ fn any_fault_that_reaches_the_goal_counts_and_any_other_is_answered_in_ten_secon
 fn from_the_third_task_on_only_the_last_hint_names_the_keys() {
     for (task, (_, keys)) in all_tasks().skip(2) {
         let mut learner = Learner::at(task, SIZES[0]);
-        let LessonStep::Do(step) = learner.lesson().tutor().current_step().clone() else {
+        let ExerciseStep::Do(step) = learner.lesson().tutor().current_step().clone() else {
             panic!("{task}")
         };
         let (premise, goal) = step.task.split_once("\n\n").expect("it has both");
@@ -312,7 +312,7 @@ fn every_built_in_exercise_with_a_goal_is_a_task() {
             .expect("it is valid")
             .into_exercise()
             .expect("it is an exercise");
-        if lesson.steps.iter().any(|step| matches!(step, LessonStep::Do(_))) {
+        if lesson.steps.iter().any(|step| matches!(step, ExerciseStep::Do(_))) {
             with_goal.insert(*name);
         }
     }

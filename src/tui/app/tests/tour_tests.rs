@@ -149,7 +149,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Plays until a hint offers keys. Returns the numbered sentences, and calls `check` as each appears.
+    /// Plays until a hint offers keys. Returns the numbered sentences, and calls `check` as each
+    /// appears.
     pub(super) fn listen(&mut self, mut check: impl FnMut(&Session, &str)) -> Vec<String> {
         let mut told = Vec::new();
         for _ in 0..15 * SECOND / 2 {

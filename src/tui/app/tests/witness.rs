@@ -130,7 +130,7 @@ impl Witness {
         }
         match (&record.what, record.who) {
             (EventKind::StateChanged(ProcessState::Up), Some(node)) => {
-                drop(self.stopped.remove(&node))
+                self.stopped.remove(&node);
             }
             (EventKind::StateChanged(state), Some(node)) => {
                 self.stopped.insert(node, *state);

@@ -74,8 +74,7 @@ fn draw_table(theme: &Theme, area: Rect, buf: &mut Buffer) {
     descriptions.sort_by_key(|description| description.digit);
     for description in descriptions {
         let class = format!("{} {}", description.digit, description.class().title());
-        let lesson =
-            lesson_number(description).map_or_else(String::new, |number| number.to_string());
+        let lesson = lesson_number(description).map_or_default(|number| number.to_string());
         let cells = [&class, &lesson, description.remedies, description.clients_see];
         table.push(table_row(theme, cells, StyleRole::Title, StyleRole::Text, area.width));
     }

@@ -35,7 +35,6 @@ impl Hints<'_> {
 
     /// Returns the display name of a command's first key, or an empty string if it is unbound.
     pub fn name(self, command: Command) -> String {
-        let command = command;
         // A fast path: each frame names dozens of keys, and nearly all are bound on this screen.
         for binding in &self.keymap.bindings {
             if binding.scope == self.scope && binding.command == command {

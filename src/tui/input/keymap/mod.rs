@@ -96,7 +96,7 @@ impl Default for Keymap {
 impl Keymap {
     /// Applies the valid bindings in a file and returns errors for the rest. An action whose listed
     /// keys are all invalid keeps its current keys.
-    pub fn take(&mut self, file: &str, text: &str) -> Vec<KeysError> {
+    pub fn apply_file(&mut self, file: &str, text: &str) -> Vec<KeysError> {
         // Some editors begin a file with a byte order mark.
         let file = File { name: file, text: text.trim_start_matches('\u{feff}') };
         let mut errors = Vec::new();
@@ -246,7 +246,7 @@ mod tests {
 
     impl Keymap {
         pub(crate) fn change(&mut self, file: &str, text: &str) -> Result<(), KeysError> {
-            self.take(file, text).into_iter().next().map_or(Ok(()), Err)
+            self.apply_file(file, text).into_iter().next().map_or(Ok(()), Err)
         }
 
         pub(crate) fn keys(&self, command: Command) -> Vec<String> {
@@ -264,7 +264,7 @@ mod tests {
     fn the_defaults_share_only_the_intended_keys_and_can_be_copied() {
         // The manual shows this file, so it must have every default.
         let mut copied = Keymap { bindings: Vec::new(), ..Keymap::default() };
-        assert_eq!(copied.take("keys.ron", include_str!("../../../../assets/keys.ron")), []);
+        assert_eq!(copied.apply_file("keys.ron", include_str!("../../../../assets/keys.ron")), []);
         assert_eq!(DEFAULTS.iter().find(|it| !copied.bindings.contains(it)), None);
         assert_eq!(copied.bindings.len(), DEFAULTS.len());
         let id = |command: Command| command.definition().id;
@@ -314,7 +314,7 @@ mod tests {
             let key = display_name(default.key).to_lowercase();
             for action in ["run", "crash-stop", "taxonomy", "quit", "why"] {
                 let mut keymap = Keymap::default();
-                keymap.take("my.ron", &format!("{{ {action:?}: [{key:?}] }}"));
+                keymap.apply_file("my.ron", &format!("{{ {action:?}: [{key:?}] }}"));
                 let mut commands = keymap.commands(default.scope, default.key);
                 assert!(commands.any(|it| it == default.command), "{action} on {key}");
             }
@@ -345,7 +345,7 @@ mod tests {
     fn a_stored_keymap_keeps_the_keys_that_the_common_commands_now_have() {
         let mut keymap = Keymap::default();
         let text = r#"{ "run": ["G"], "why": ["F"], "back": ["backspace"], "glossary": ["w"] }"#;
-        assert_eq!(keymap.take("my.ron", text), []);
+        assert_eq!(keymap.apply_file("my.ron", text), []);
         let command = |scope, key| keymap.command(scope, parse(key).expect("a key"));
         for scope in [Scope::Lab, Scope::Course, Scope::Taxonomy] {
             assert_eq!(command(scope, "G"), Some(Command::Run));
@@ -361,7 +361,7 @@ mod tests {
     fn a_rejected_key_displaces_nothing() {
         for text in [r#"{ "run": ["space", "g"] }"#, r#"{ "quit": ["q", "s"] }"#] {
             let mut keymap = Keymap::default();
-            assert_eq!(keymap.take("my.ron", text).len(), 1, "{text}");
+            assert_eq!(keymap.apply_file("my.ron", text).len(), 1, "{text}");
             let own = DEFAULTS.iter().filter(|it| !it.command.is_of_lab());
             assert!(own.into_iter().all(|it| keymap.bindings.contains(it)), "{text}");
         }

@@ -60,7 +60,8 @@ fn in_full(system: System, bystander: &Bystander) -> String {
     format!("{} was healthy. It {explanation}.", system.name(bystander.node))
 }
 
-/// Returns whether the peer is overloaded too, with more than four fifths of the bystander's `rate`.
+/// Returns whether the peer is overloaded too, with more than four fifths of the bystander's
+/// `rate`.
 const fn is_peer_as_overloaded(rate: u32, peer_rate: u32) -> bool {
     peer_rate >= DB_CAPACITY && peer_rate * 5 > rate * 4
 }

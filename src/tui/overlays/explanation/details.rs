@@ -66,7 +66,7 @@ impl Paragraph {
 fn section_paragraphs(Section { label, style, content }: Section) -> Vec<Paragraph> {
     let mut paragraphs = vec![Paragraph::indented(label.to_owned(), style, content.heading)];
     for event in content.events {
-        let time = event.at.map_or_else(String::new, |at| format!("  {at}"));
+        let time = event.at.map_or_default(|at| format!("  {at}"));
         paragraphs.push(Paragraph::indented(time, StyleRole::Text, event.text));
     }
     paragraphs

@@ -307,7 +307,7 @@ mod tests {
     fn advance_secs(state: &mut State, seconds: u64) {
         let lab = state.lab.as_mut().expect("a run is open");
         lab.running = false;
-        lab.session.advance_to(lab.session.clock() + Span::secs(seconds), u64::MAX);
+        lab.simulate_to(lab.session().clock() + Span::secs(seconds), u64::MAX);
         lab.refresh();
     }
 
@@ -316,7 +316,9 @@ mod tests {
     fn violated_guarantee_is_explained_before_a_slow_request() {
         let mut state = opened("three-phase-commit-v1-partition", 20);
         let lab = state.lab.as_mut().expect("a run is open");
-        assert!(lab.session.active_findings().iter().any(|finding| !finding.violates_guarantee()));
+        assert!(
+            lab.session().active_findings().iter().any(|finding| !finding.violates_guarantee())
+        );
         assert!(lab.finding_in_question().is_some_and(|finding| finding.violates_guarantee()));
     }
 
@@ -398,7 +400,7 @@ mod tests {
         assert!(search.best.is_some(), "{:?}", search.summary);
         app::perform(&mut state, Command::Remedy);
         let lab = state.lab.as_ref().expect("another run is open");
-        assert!(lab.running && lab.session.clock() == crate::sim::Instant::ZERO);
-        assert_eq!(lab.session.scenario().faults.len(), 1, "the rerun has the same fault");
+        assert!(lab.running && lab.session().clock() == crate::sim::Instant::ZERO);
+        assert_eq!(lab.session().scenario().faults.len(), 1, "the rerun has the same fault");
     }
 }

@@ -128,14 +128,6 @@ impl Squares {
         }
     }
 
-    /// Counts the running nodes that have the newest gossip update. Returns `None` for other
-    /// protocols, or if there is no update yet.
-    pub fn informed(&self, nodes: &[NodeSnapshot]) -> Option<usize> {
-        let newest = self.newest_version.filter(|newest| *newest > 0)?;
-        let is_informed = |node: &&NodeSnapshot| node.is_running() && node.status().epoch >= newest;
-        Some(nodes.iter().filter(is_informed).count())
-    }
-
     /// Chooses the glyph and legend text for a node's state. The first of these that applies
     /// decides: a crash or pause, the diagram's mark, the gossip update, a false suspicion, and the
     /// leader.

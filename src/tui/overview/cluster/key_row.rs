@@ -5,7 +5,7 @@
 //! the lab plays one topic, such as an election, the row lists that topic's `steps` instead.
 //!
 //! A *mark* is the glyph of a moving message. `KeyRow::explaining` builds the legend, and the
-//! caller then fills in the public fields. If there is free space beneath a diagram, `draw_text_in`
+//! caller then fills in the other fields. If there is free space beneath a diagram, `draw_text_in`
 //! moves the notes and the sentence there. Finally, `draw` draws what is left.
 
 use ratatui::layout::Rect;

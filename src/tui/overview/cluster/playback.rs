@@ -37,9 +37,7 @@ impl Playback {
         let real_us = self.ticks.back().map_or(0, |last| last.real_us) + duration_us as i64;
         self.ticks.push_back(Tick { simulated: to, real_us });
 
-        while self.ticks.front().is_some_and(|oldest| real_us - oldest.real_us > MEMORY_US) {
-            self.ticks.pop_front();
-        }
+        while self.ticks.pop_front_if(|oldest| real_us - oldest.real_us > MEMORY_US).is_some() {}
     }
 
     /// Returns the clock for a picture at `now`. `crossing` is the simulated time that plays in

@@ -44,7 +44,7 @@ pub(super) fn zones(scene: &WorldSnapshot) -> Vec<Zone> {
     let mut nodes_by_zone: SmallMap<String, Vec<usize>> = SmallMap::new();
     for node in 0..scene.nodes.len() {
         let location = scene.locations.get(node);
-        let name = location.map_or_else(String::new, |location| location.name(Domain::Zone));
+        let name = location.map_or_default(|location| location.name(Domain::Zone));
         nodes_by_zone.entry(name).or_default().push(node);
     }
     nodes_by_zone.into_iter().map(|(name, nodes)| Zone { name, nodes }).collect()

@@ -76,7 +76,8 @@ pub(super) fn suggest(
     Next::new(keys, prompt.replace('#', &target_name(target, summary)))
 }
 
-/// Returns whether the user has tried the class that a digit injects, in this run or an earlier one.
+/// Returns whether the user has tried the class that a digit injects, in this run or an earlier
+/// one.
 fn has_tried(digit: char, summary: &RunSummary<'_>) -> bool {
     // A digit's menu may have a second class, which the prompt is not about.
     let Some(class) = fault_keys::classes(digit).next() else { return false };

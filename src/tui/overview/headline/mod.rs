@@ -8,15 +8,11 @@
 pub(super) mod drawing;
 mod explanation;
 pub(super) mod layout;
-pub(crate) mod legacy_headline_aliases;
 mod sentences;
 mod service_graph;
 pub(in crate::tui) mod topic;
 pub(super) mod verdict_words;
-pub(crate) mod violation_headlines;
 pub(super) mod walkthrough;
-
-pub use violation_headlines::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
 
 use super::summary::RunSummary;
 use crate::lab::assessment::{Assessment, State, properties};
@@ -57,8 +53,8 @@ impl Headline {
         replacement.unwrap_or(usual)
     }
 
-    /// Returns the headline for the overview. While the run plays, the lab holds each headline until
-    /// the user has had time to read it.
+    /// Returns the headline for the overview. While the run plays, the lab holds each headline
+    /// until the user has had time to read it.
     pub(in crate::tui) fn shown(summary: &RunSummary<'_>) -> Headline {
         match summary.focus.and_then(|focus| focus.headline.as_ref()) {
             Some(held) if summary.is_playing => held.clone(),
@@ -135,9 +131,9 @@ pub(in crate::tui) fn word(assessment: &Assessment<'_>) -> &'static str {
         State::Unnoticed => "CRASHED",
         State::Detected => "DETECTED",
         // `loud` gives the fault's own word in capitals, such as CRASHED.
-        State::Injected => {
-            assessment.fault().map_or("", |assessed| fault_descriptions::loud(&assessed.fault.spec))
-        }
+        State::Injected => assessment
+            .fault()
+            .map_or("", |assessed| fault_descriptions::headline_word(&assessed.fault.spec)),
         State::Spreading => "SPREADING",
         State::Converged => "CONVERGED",
         State::Recovered => "RECOVERED",
@@ -188,21 +184,17 @@ fn style(assessment: &Assessment<'_>) -> StyleRole {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+
     use crate::english;
-    use crate::oracles::ORACLES;
+    use crate::oracles::CATALOGUE;
     use crate::tui::widgets::big_text::{Size, width};
 
     #[test]
-    fn every_property_has_a_headline_that_fits() {
-        for oracle in ORACLES {
-            let mut kinds = BROKEN.iter().chain(MILD).chain(BELIEFS);
-            let found = kinds.any(|kind| kind.property == oracle.property);
-            assert!(found != TOLD_OTHERWISE.contains(&oracle.property), "{}", oracle.property);
-        }
-        for kind in BROKEN.iter().chain(MILD).chain(BELIEFS) {
-            assert!(kind.status.len() <= 12 && kind.consequence.ends_with('.'), "{}", kind.status);
-            assert!(width(kind.status, Size::Small) <= 56, "{}", kind.status);
+    fn every_headline_fits() {
+        for headline in CATALOGUE.iter().filter_map(|property| property.headline) {
+            let text = headline.text;
+            assert!(text.len() <= 12 && headline.explanation.ends_with('.'), "{text}");
+            assert!(width(text, Size::Small) <= 56, "{text}");
         }
     }
 

@@ -41,7 +41,7 @@ pub(super) fn interim_word(assessment: &Assessment<'_>) -> Option<&'static str> 
         "FAILOVER"
     } else {
         // The fault's own word, such as CRASHED.
-        fault_descriptions::loud(&fault.fault.spec)
+        fault_descriptions::headline_word(&fault.fault.spec)
     })
 }
 

@@ -64,8 +64,8 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
     Some(headline)
 }
 
-/// Returns the headline while a repair's steps are not yet known. The usual one could say RECOVERED,
-/// which the first step would take back.
+/// Returns the headline while a repair's steps are not yet known. The usual one could say
+/// RECOVERED, which the first step would take back.
 fn before_repair_steps(summary: &RunSummary<'_>, repair: &FaultChange) -> Option<Headline> {
     let text = interim_word(&summary.assessment)?;
     let word = StyledWord { text, style: StyleRole::Active };

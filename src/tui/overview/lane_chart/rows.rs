@@ -254,7 +254,7 @@ fn fault_row(summary: &RunSummary<'_>, assessed: &AssessedFault) -> Row {
     let notes = match blame {
         Some(blame) => fault_notes::of_one(blame, request_counts(summary)),
         None if assessed.is_armed => vec!["armed".to_owned()],
-        None if assessed.status == FaultStatus::Dormant => vec!["latent".to_owned()],
+        None if assessed.status == FaultStatus::Latent => vec!["latent".to_owned()],
         None if assessed.activated.is_none() => vec!["never acted".to_owned()],
         None => Vec::new(),
     };

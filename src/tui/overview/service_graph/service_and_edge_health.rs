@@ -186,7 +186,7 @@ impl Service {
         Service {
             name: service.name.clone(),
             instances,
-            is_traffic_source: service.is_outside(),
+            is_traffic_source: service.is_traffic_source(),
             has_health_check: service.spec.health_check.is_some(),
             rate: requests.per_second(requests.counts.sent),
             stalled: requests.stalled,
@@ -255,7 +255,7 @@ fn newest_fault_label(run: &RunView<'_>, instances: &[Address]) -> Option<&'stat
         let targets = run.session.targets_of(fault.id).unwrap_or_default();
         *status != FaultStatus::Healed && instances.iter().any(|address| targets.contains(address))
     })?;
-    Some(fault_descriptions::mark(&fault.spec))
+    Some(fault_descriptions::short_name(&fault.spec))
 }
 
 /// The state of a whole service graph.

@@ -13,20 +13,16 @@ use super::cluster::playback::Playback;
 use super::focus::{Focus, Narration};
 use super::footer::next_step_hint::TourStep;
 use crate::causes::attribution::Blames;
-use crate::english;
 use crate::faults::Target;
-use crate::lab::assessment::{self, AssessedFault, Assessment, ErrorKind, WAITING_MIN, properties};
+use crate::lab::assessment::{self, AssessedFault, Assessment, properties};
 use crate::lab::session::diagram::Diagram;
-use crate::lab::session::track_service_calls::Phase;
-use crate::lab::text::fault_descriptions;
 use crate::lab::trace_queries::service_traffic::Flow;
-use crate::lab::{Fault, FaultStatus, Session};
+use crate::lab::{Fault, Session};
 use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
 use crate::narration::walkthrough::{Citation, FaultChange};
 use crate::oracles::{Finding, History};
 use crate::sim::{Address, FaultId, Instant, NodeSnapshot, Role, Span, WorldSnapshot};
-use crate::tui::views::phase;
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::assessment_text as text;
 
@@ -38,11 +34,6 @@ pub struct RunSummary<'a> {
     /// The fault that the overview reports on: the newest unhealed one, or else the newest healed
     /// one.
     pub fault: Option<ShownFault<'a>>,
-    /// Number of unhealed faults other than the one in `fault`.
-    pub others: usize,
-    /// The first time that a correct node or a monitor blamed a target of the fault, as (time,
-    /// observer, blamed node).
-    pub noticed: Option<(Instant, Address, Address)>,
     /// The first change of leader since the fault, as (time, new leader).
     pub leader_change: Option<(Instant, Address)>,
     /// Start and end of the latest period without a leader. The end is `None` if there is still no
@@ -50,15 +41,13 @@ pub struct RunSummary<'a> {
     pub leaderless_period: Option<(Instant, Option<Instant>)>,
     /// The most serious client-visible violation of a guarantee. Ties go to the newest.
     pub worst_violation: Option<&'a Finding>,
-    /// The most significant internal error that an oracle found, with its end time if it has ended.
-    pub error: Option<(&'a Finding, Option<Instant>)>,
     /// Client request statistics.
     pub calls: RequestSummary,
     /// Traffic between services, if the scenario is a service graph.
     pub flow: Option<Flow>,
     /// The conflicting values that a Byzantine node sent, if `fault` is an equivocation.
     pub equivocation: Option<Equivocation>,
-    /// What the overview draws. The public fields above repeat parts of it.
+    /// What the overview draws. The fields above repeat parts of it.
     pub(crate) assessment: Assessment<'a>,
     /// The protocol's own state, if it has a diagram for that.
     pub(crate) diagram: Option<Diagram>,
@@ -102,18 +91,12 @@ pub struct RunSummary<'a> {
     pub(crate) is_playing: bool,
 }
 
-/// The fault that the overview shows, with its status and effect.
+/// The fault that the overview shows.
 #[derive(Debug)]
 pub struct ShownFault<'a> {
     pub fault: &'a Fault,
-    /// Whether the fault is dormant, active or healed.
-    pub stage: FaultStatus,
     /// When the fault was injected.
     pub at: Instant,
-    /// When the fault was healed, if it has been.
-    pub healed: Option<Instant>,
-    /// A description of what the fault did, such as "n1 crashed".
-    pub description: String,
 }
 
 /// Statistics on client requests.
@@ -122,16 +105,12 @@ pub struct RequestSummary {
     /// Number of requests that finished since the fault, or in the last few seconds if there is no
     /// fault.
     pub ended: usize,
-    /// Number of finished requests that timed out.
-    pub unanswered: usize,
     /// Number of finished requests that missed the SLO.
     pub late: usize,
     /// The highest response latency.
     pub slowest: Span,
     /// The client with the oldest open request, and how long it has waited.
     pub waiting: Option<(Address, Span)>,
-    /// Number of clients that have waited longer than [`SHORT`].
-    pub waiters: usize,
     /// The latency SLO.
     pub latency_slo: Span,
 }
@@ -151,24 +130,17 @@ impl<'a> RunSummary<'a> {
         let fault = assessed.and_then(|assessed| ShownFault::of(run, assessed));
         let equivocation =
             fault.as_ref().and_then(|shown| Equivocation::find_first(run.session, shown.fault));
-        let unhealed = assessment.faults.iter().filter(|fault| fault.status != FaultStatus::Healed);
         let active_fault = assessment.active_fault().map(|active| active.fault.id);
 
         RunSummary {
             view: run,
             fault,
-            others: unhealed.count().saturating_sub(1),
-            noticed: assessed.and_then(first_suspicion),
             leader_change: assessed
                 .and_then(|assessed| assessed.failover)
                 .map(|failover| (failover.at, failover.new_leader)),
             leaderless_period: assessment.leaderless_period(),
             worst_violation: assessment.current.failures.iter().find_map(|failure| {
                 failure.violation().filter(|finding| finding.violates_guarantee())
-            }),
-            error: assessment.current.errors.iter().find_map(|error| match error.kind {
-                ErrorKind::Found { finding, ended } => Some((finding, ended)),
-                _ => None,
             }),
             calls: RequestSummary::of(&assessment),
             flow: assessment.flow.clone(),
@@ -258,7 +230,7 @@ impl<'a> RunSummary<'a> {
         assessment::leaders(self.snapshot())
     }
 
-    /// The same as `current_leader`, which is the released name.
+    /// Returns the leader with the highest epoch, or `None` if a rival claims the same one.
     pub fn current_leader(&self) -> Option<&'a NodeSnapshot> {
         let leaders = self.leaders();
         let first = *leaders.first()?;
@@ -295,33 +267,10 @@ impl<'a> RunSummary<'a> {
         Some(format!("{percent:.0}% of requests fail."))
     }
 
-    /// Returns the number of open requests.
-    pub fn open(&self) -> usize {
-        self.assessment.current.requests.open
-    }
-
     /// Returns whether the logs have diverged: two nodes hold different entries at the same log
     /// index.
     pub fn is_forked(&self) -> bool {
         self.view().active_findings().iter().any(|finding| properties::is_divergence(finding))
-    }
-
-    /// Returns the number of nodes that have not crashed, and are not on standby or starting.
-    pub fn up(&self) -> usize {
-        let nodes = self.snapshot().nodes.iter().filter(|node| !node.is_crashed());
-        nodes.filter(|node| phase(self.view(), node) == Phase::Running).count()
-    }
-
-    /// Describes how many disk writes are pending on the nodes that the current fault targets.
-    pub fn unwritten(&self) -> String {
-        let fault = self.fault.as_ref().map(|shown| shown.fault.id);
-        let targets = fault.and_then(|id| self.session().targets_of(id)).unwrap_or_default();
-        let faulty_nodes =
-            self.snapshot().nodes.iter().filter(|node| targets.contains(&node.address));
-        match faulty_nodes.map(|node| node.unsynced as usize).sum() {
-            0 => "none pending now".to_owned(),
-            pending => format!("{} pending", english::count(pending, "write")),
-        }
     }
 
     /// Formats a simulated time. A replay of a real incident uses the time of day, such as `16:30
@@ -336,11 +285,6 @@ impl<'a> RunSummary<'a> {
     }
 }
 
-/// Returns the first time that a fault was blamed on a node, as (time, observer, blamed node).
-fn first_suspicion(fault: &AssessedFault) -> Option<(Instant, Address, Address)> {
-    fault.notices.iter().find_map(|notice| Some((notice.at, notice.by, notice.of?)))
-}
-
 fn is_running_candidate(node: &NodeSnapshot) -> bool {
     node.is_running() && matches!(node.status().role, Role::Candidate | Role::PreCandidate)
 }
@@ -348,25 +292,18 @@ fn is_running_candidate(node: &NodeSnapshot) -> bool {
 impl<'a> ShownFault<'a> {
     fn of(run: &'a RunView<'_>, assessed: &AssessedFault) -> Option<ShownFault<'a>> {
         let (fault, _) = run.faults.iter().find(|(fault, _)| fault.id == assessed.fault.id)?;
-        let AssessedFault { status: stage, healed, .. } = *assessed;
-        let description = fault_descriptions::describe_with_status(run.session, fault, stage);
-        Some(ShownFault { fault, stage, at: fault.at, healed, description })
+        Some(ShownFault { fault, at: fault.at })
     }
 }
-
-/// A client that has waited longer than this is shown as waiting, instead of with its last result.
-pub const SHORT: Span = WAITING_MIN;
 
 impl RequestSummary {
     fn of(assessment: &Assessment<'_>) -> RequestSummary {
         let requests = &assessment.current.requests;
         RequestSummary {
             ended: requests.counts.total() as usize,
-            unanswered: requests.counts.unanswered() as usize,
             late: requests.counts.slow as usize,
             slowest: highest_latency_since(assessment.session, requests.since),
             waiting: requests.longest_wait.map(|wait| (wait.client, wait.waited)),
-            waiters: requests.waiters,
             latency_slo: assessment.session.scenario().bounds.on_time,
         }
     }

@@ -24,17 +24,6 @@ pub struct Votes {
     pub all: usize,
 }
 
-/// Replication progress of the newest entry in the leader's log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReplicationProgress {
-    /// Number of voting members that have the entry and have not crashed.
-    pub have: usize,
-    /// Number of replicas that must have the entry to form a quorum.
-    pub need: usize,
-    /// Number of voting members.
-    pub all: usize,
-}
-
 /// Counts the votes of the candidate that is closest to winning the highest term.
 pub fn votes(summary: &RunSummary<'_>) -> Option<Votes> {
     let epoch = summary.candidate()?.status().epoch;
@@ -69,30 +58,6 @@ pub(crate) fn votes_for(summary: &RunSummary<'_>, candidate: &NodeSnapshot) -> O
     let quorum = session.quorum(summary.snapshot())?;
     let all = quorum.voters.len();
     Some(Votes { candidate: candidate.address, have: votes.min(all), need: quorum.to_elect, all })
-}
-
-/// Counts the replicas of the leader's newest log entry. Returns `None` if there is no leader or
-/// log entry, or if the logs have diverged.
-pub fn copies(summary: &RunSummary<'_>) -> Option<ReplicationProgress> {
-    if !summary.session().facts().replicates_log || summary.is_forked() {
-        return None;
-    }
-    let leader = *summary.leaders().first()?;
-    let is_sole_leader = leader.status().role.is_leader_or_primary();
-    let log_length = leader.status().length;
-    if !is_sole_leader || log_length == 0 {
-        return None;
-    }
-
-    let voting = summary.assessment.cluster.voting.as_ref()?;
-    let voters =
-        summary.snapshot().nodes.iter().filter(|node| voting.voters.contains(&node.address));
-    let replicas = voters.filter(|node| node.status().length >= log_length && !node.is_crashed());
-    Some(ReplicationProgress {
-        have: replicas.count(),
-        need: voting.needed,
-        all: voting.voters.len(),
-    })
 }
 
 /// Returns the node whose election timeout expires next, and the time remaining.

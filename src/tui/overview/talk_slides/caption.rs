@@ -19,7 +19,7 @@ const GAP: usize = 3;
 /// Width of the prefix before an answer option, such as `✓ B  `.
 pub(super) const PREFIX_WIDTH: usize = 5;
 
-/// The caption for one step of a talk: a statement, or a question with its answer options.
+/// The caption for one slide of a talk: a statement, or a question with its answer options.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Card {
     /// Title of the simulation run on screen. Empty unless the talk has several runs.

@@ -15,9 +15,9 @@ use crate::tui::widgets::theme::Theme;
 
 /// Renders the overview as text, without trailing spaces.
 fn drawn(lab: &Lab, (width, height): (u16, u16), theme: &Theme) -> String {
-    let active = lab.session.active_findings();
+    let active = lab.session().active_findings();
     let run = RunView {
-        session: &lab.session,
+        session: lab.session(),
         snapshot: &lab.snapshot,
         active_findings: &active,
         faults: &lab.faults,
@@ -36,7 +36,7 @@ fn drawn(lab: &Lab, (width, height): (u16, u16), theme: &Theme) -> String {
 }
 
 fn advance(lab: &mut Lab, millis: u64) {
-    lab.session.advance_to(lab.session.clock() + Span::millis(millis), u64::MAX);
+    lab.simulate_to(lab.session().clock() + Span::millis(millis), u64::MAX);
     lab.refresh();
 }
 

@@ -162,7 +162,7 @@ impl<'a> TraceWindow<'a> {
             latency: session.scenario().network.longest_latency(),
             quorum: session.quorum(run.snapshot),
             annotations: annotations(run, EventId(first), EventId(until)),
-            chain_records: chain.map_or_else(Vec::new, |chain| chain.path.clone()),
+            chain_records: chain.map_or_default(|chain| chain.path.clone()),
             shows_values: true,
             values: ValueNames::of_run(session),
         }

@@ -133,8 +133,8 @@ impl Painter<'_, '_> {
         is_dotted && !self.columns.xs.contains(&x)
     }
 
-    /// Draws the head of each line, at most `reach` cells from the sender. A broadcast also gets a dot
-    /// on its sender.
+    /// Draws the head of each line, at most `reach` cells from the sender. A broadcast also gets a
+    /// dot on its sender.
     fn draw_heads(&mut self, row: &Row, y: u16, reach: u16) {
         let sender_x = self.columns.xs[row.from];
         let tips: Vec<u16> = row.ends().iter().map(|end| self.tip(row, end)).collect();
@@ -289,7 +289,8 @@ impl LateMessage {
         self.leaves.unwrap_or(self.lands.unwrap_or(0).saturating_sub(1))
     }
 
-    /// Without the arrival, the track runs to the next row, or to the end if the message is pending.
+    /// Without the arrival, the track runs to the next row, or to the end if the message is
+    /// pending.
     fn last_row(&self) -> usize {
         match self.lands {
             Some(row) => row,

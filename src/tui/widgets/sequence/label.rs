@@ -232,8 +232,8 @@ impl Painter<'_, '_> {
         sides
     }
 
-    /// Lists the columns of an arrow's heads, its receivers and its sender, from the left. The arrival
-    /// of a late message does not include the sender.
+    /// Lists the columns of an arrow's heads, its receivers and its sender, from the left. The
+    /// arrival of a late message does not include the sender.
     fn occupied_columns(&self, row: &Row) -> Vec<u16> {
         let mut xs = Vec::new();
         for end in row.ends() {

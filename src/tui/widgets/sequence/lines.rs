@@ -136,7 +136,8 @@ fn row_height(painter: &Painter<'_, '_>, row: &Row, label: Option<Place>) -> usi
     }
 }
 
-/// Chooses the rows for `room` lines. With `has_hints`, each end at which rows are hidden costs a line.
+/// Chooses the rows for `room` lines. With `has_hints`, each end at which rows are hidden costs a
+/// line.
 fn visible_rows(heights: &[usize], options: Options, room: usize, has_hints: bool) -> Range<usize> {
     let mut visible = window(heights, options, room);
     if has_hints {

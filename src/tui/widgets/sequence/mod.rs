@@ -1,11 +1,13 @@
 //! Draws a sequence diagram: a vertical *lifeline* for each node or client, with time running down.
 //!
 //! A `Row` is one message or note, and usually takes one *line* of the screen. While a node is in a
-//! lasting state, such as crashed, its lifeline is drawn as a `Bar`. Every sequence diagram is drawn
-//! here, from plain data: the lab, manual mode, explanations and lessons each choose their own rows.
+//! lasting state, such as crashed, its lifeline is drawn as a `Bar`. Every sequence diagram is
+//! drawn here, from plain data: the lab, manual mode, explanations and lessons each choose their
+//! own rows.
 //!
 //! `order` turns events into rows, `columns` places the lifelines and their headings, and `lines`
-//! shares out the height. `arrow` draws a message, `label` its words, and `bar_labels` those of a bar.
+//! shares out the height. `arrow` draws a message, `label` its words, and `bar_labels` those of a
+//! bar.
 
 mod arrow;
 mod bar_labels;

@@ -1,5 +1,5 @@
-//! Turns events into the rows of a sequence diagram. A broadcast becomes one row, and a late message
-//! becomes two.
+//! Turns events into the rows of a sequence diagram. A broadcast becomes one row, and a late
+//! message becomes two.
 //!
 //! A message is drawn at the time of its arrival, which is when its receiver acts on it. One row
 //! cannot show a delay, so a late message also gets a row at the time it was sent.

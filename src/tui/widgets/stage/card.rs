@@ -36,7 +36,8 @@ pub(crate) struct Card {
     pub fault: Vec<String>,
     /// Its zone, which is shown if nothing else needs the bottom border.
     pub zone: String,
-    /// The groups that it belongs to, such as a quorum. They share the bottom border with its fault.
+    /// The groups that it belongs to, such as a quorum. They share the bottom border with its
+    /// fault.
     pub tags: Spans,
 }
 
@@ -209,8 +210,8 @@ impl Card {
         EpochBorder::Top
     }
 
-    /// Draws the tags at the right of `free`, which it narrows. Returns the place of each tag, which
-    /// is empty if it did not fit.
+    /// Draws the tags at the right of `free`, which it narrows. Returns the place of each tag,
+    /// which is empty if it did not fit.
     fn draw_tags(&self, free: &mut Rect, canvas: &mut Canvas<'_>) -> Vec<Rect> {
         let mut places = vec![Rect::default(); self.tags.len()];
         for (tag, place) in self.tags.iter().zip(&mut places).rev() {

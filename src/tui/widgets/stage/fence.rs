@@ -1,8 +1,8 @@
 //! Draws network faults and groups on the stage, where each node is a box called a *card*.
 //!
-//! A `Fence` is a line around some cards: the wall of a partition, or a frame around a zone. A *gate*
-//! is a gap in a wall, for a link that still works. A `Cut` is a short wall across a single link.
-//! `outline` finds the cells of a fence, and the `Ground` records which cells are in use.
+//! A `Fence` is a line around some cards: the wall of a partition, or a frame around a zone. A
+//! *gate* is a gap in a wall, for a link that still works. A `Cut` is a short wall across a single
+//! link. `outline` finds the cells of a fence, and the `Ground` records which cells are in use.
 
 use ratatui::layout::{Position, Rect};
 use unicode_width::UnicodeWidthStr;

@@ -1,6 +1,6 @@
 //! The `Ground` is the map of a stage that is being drawn: where its cards (the boxes of nodes) and
-//! the walls of its partitions are, and what each cell is used for. Drawing code consults it so that
-//! nothing covers something more important.
+//! the walls of its partitions are, and what each cell is used for. Drawing code consults it so
+//! that nothing covers something more important.
 
 use ratatui::layout::{Position, Rect};
 
@@ -176,7 +176,8 @@ impl Ground {
         Some(usize::from(y) * usize::from(self.area.width) + usize::from(x))
     }
 
-    /// Returns the layer of a cell. Cells outside the area count as cards, so nothing is drawn there.
+    /// Returns the layer of a cell. Cells outside the area count as cards, so nothing is drawn
+    /// there.
     pub fn layer(&self, at: Position) -> Layer {
         self.index(at).map_or(Layer::Card, |index| self.layers[index])
     }

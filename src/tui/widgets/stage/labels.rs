@@ -144,7 +144,8 @@ fn beside_mark(trip: &Trip<'_>, width: u16, ground: &Ground) -> Option<Rect> {
     places.find(|place| is_free(*place, ground))
 }
 
-/// Counts the points along the way at which a label on this side would cover a card or leave the stage.
+/// Counts the points along the way at which a label on this side would cover a card or leave the
+/// stage.
 fn count_blocked_samples(trip: &Trip<'_>, side: Side, width: u16, ground: &Ground) -> usize {
     (0..=SAMPLES)
         .map(|sample| side.place(trip, trip.end * sample / SAMPLES, width))

@@ -1,8 +1,8 @@
 //! Finds the cells of a *fence*: a line around some of the stage's cards, such as the wall of a
 //! partition around the nodes on one side.
 //!
-//! The inside of a fence is a union of rectangles, its *parts*. There is one around each member, and
-//! more that join them. The fence's *outline* is the edge of that union.
+//! The inside of a fence is a union of rectangles, its *parts*. There is one around each member,
+//! and more that join them. The fence's *outline* is the edge of that union.
 //!
 //! ```text
 //! ┏━━━━━━━━━━━━━━━━┓
@@ -70,8 +70,8 @@ fn side_of_grid(fence: &Fence, ground: &Ground) -> Option<Rect> {
 }
 
 /// Returns the parts of a wall that runs into the outside card of its first *gate*, a link that the
-/// wall does not block. That card then touches both sides, and the wall needs no gap. Returns `None`
-/// unless the card is level with the wall.
+/// wall does not block. That card then touches both sides, and the wall needs no gap. Returns
+/// `None` unless the card is level with the wall.
 fn through_gate_card(fence: &Fence, margin: Margin, ground: &Ground) -> Option<Vec<Rect>> {
     let &(outside_card, _) = fence.gates.first()?;
     let card = ground.frames[outside_card];

@@ -2,8 +2,8 @@
 //!
 //! Coordinates are in Braille dots, of which a cell has two by four. There is no general routing: a
 //! few Bézier curves are tried, and the one that meets the fewest obstacles is used. A path is
-//! straight, unless it would meet a third card or be too short to follow. It then bends round the rim
-//! of the ring, or else towards its middle.
+//! straight, unless it would meet a third card or be too short to follow. It then bends round the
+//! rim of the ring, or else towards its middle.
 //!
 //! Paths between the same two cards run side by side in *lanes*. A `Rect` is measured in cells, so
 //! its `x` is multiplied by 2 and its `y` by 4 to get dots.
@@ -67,7 +67,8 @@ impl Path {
         lane: f32,
         purpose: Purpose,
     ) -> Option<Path> {
-        // The search starts at the lower index, so that both directions of a lane are the same dots.
+        // The search starts at the lower index, so that both directions of a lane are the same
+        // dots.
         let low = from.min(to);
         let high = from.max(to);
         let start = ground.endpoint(low, high)?;
@@ -233,8 +234,8 @@ fn candidates(one: Rect, other: Rect, middle: Point) -> Vec<Curve> {
     curves
 }
 
-/// Returns two columns for a vertical line, if one card is above the other: the middle of the columns
-/// that they share, and the one nearest to the stage's middle.
+/// Returns two columns for a vertical line, if one card is above the other: the middle of the
+/// columns that they share, and the one nearest to the stage's middle.
 fn vertical_columns(one: Rect, other: Rect, middle: Point) -> Option<[u16; 2]> {
     // `left..=right` are the columns that the cards share, without the outermost on each side.
     // There must be at least three.
@@ -276,8 +277,8 @@ fn round_the_rim(side_card: Rect, row_card: Rect, middle: Point) -> Option<Curve
     (is_beyond_row_card && is_nearer_middle).then_some(curve)
 }
 
-/// Returns the point of a card at which a path to `other` aims. On a wide card, the centre would make
-/// every path run along its border, so the point moves towards `other`.
+/// Returns the point of a card at which a path to `other` aims. On a wide card, the centre would
+/// make every path run along its border, so the point moves towards `other`.
 fn aiming_point(card: Rect, other: Rect) -> Point {
     let from = centre(card);
     let to = centre(other);

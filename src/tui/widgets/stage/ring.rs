@@ -1,8 +1,8 @@
 //! Places *cards*, the boxes that show nodes, on a ring or in plain rows.
 //!
-//! A ring has a row at the top, a row at the bottom, and a *seat* at each side. The cards go round it
-//! clockwise from the left, so a line between two of them seldom meets a third. *Outsiders*, such as
-//! clients, come first and share the left seat:
+//! A ring has a row at the top, a row at the bottom, and a *seat* at each side. The cards go round
+//! it clockwise from the left, so a line between two of them seldom meets a third. *Outsiders*,
+//! such as clients, come first and share the left seat:
 //!
 //! ```text
 //!           n1    n2

@@ -150,8 +150,8 @@ fn draw_link(ends: (usize, usize), ground: &mut Ground, canvas: &mut Canvas<'_>)
     dots::draw(&path, 1..path.dots.len(), Pen::faint(StyleRole::Border, step), ground, canvas);
 }
 
-/// Labels each trip for which there is room, and returns the packets of the others. Of several arrows
-/// that can share a label, the longest gets it, and the others only if that hides nothing.
+/// Labels each trip for which there is room, and returns the packets of the others. Of several
+/// arrows that can share a label, the longest gets it, and the others only if that hides nothing.
 fn draw_labels(trips: &[Trip<'_>], ground: &mut Ground, canvas: &mut Canvas<'_>) -> Vec<usize> {
     let mut by_priority: Vec<&Trip<'_>> = trips.iter().collect();
     // Keep the trips that can share a label together. Within such a group, delivered messages come

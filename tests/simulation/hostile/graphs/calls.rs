@@ -59,7 +59,7 @@ impl Calls {
         now: Instant,
         graph: &ServiceGraph,
     ) -> Option<&'static str> {
-        let users = graph.services.iter().find(|part| part.is_outside())?;
+        let users = graph.services.iter().find(|part| part.is_traffic_source())?;
         let settings = users.spec.depends_on.get(&graph.service_of(instance)?.name)?;
         // A deadline can end an attempt at any time.
         let times_out_at = if settings.deadline.is_some() { now } else { now + settings.timeout };

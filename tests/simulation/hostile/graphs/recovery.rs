@@ -108,7 +108,7 @@ impl Recovery {
 
     /// Looks at each instance's resources and timers.
     pub fn sample(&mut self, world: &dyn Sim, graph: &ServiceGraph) {
-        for service in graph.services.iter().filter(|part| !part.is_outside()) {
+        for service in graph.services.iter().filter(|part| !part.is_traffic_source()) {
             for instance in service.instances() {
                 if is_idle(world, instance) {
                     self.signs.insert((instance, Sign::Idle));
@@ -128,7 +128,7 @@ impl Recovery {
         if self.served < STREAK {
             return Some(format!("failures continue: {}", self.setback));
         }
-        for service in graph.services.iter().filter(|part| !part.is_outside()) {
+        for service in graph.services.iter().filter(|part| !part.is_traffic_source()) {
             for instance in service.instances() {
                 for sign in self.expected_signs(instance, service, graph) {
                     if !self.signs.contains(&(instance, sign)) {
@@ -232,7 +232,8 @@ fn is_idle(world: &dyn Sim, instance: Address) -> bool {
 fn is_on_request_path(service: &ResolvedService, graph: &ServiceGraph) -> bool {
     let index = graph.services.iter().position(|part| part.name == service.name);
     let is_reached = |users: &ResolvedService| index.is_some_and(|index| users.reaches[index]);
-    service.is_outside() || graph.services.iter().filter(|part| part.is_outside()).any(is_reached)
+    service.is_traffic_source()
+        || graph.services.iter().filter(|part| part.is_traffic_source()).any(is_reached)
 }
 
 fn orders_failback(graph: &ServiceGraph) -> bool {

@@ -335,7 +335,7 @@ impl<P: Scriptable> SteppedCluster<P> {
         let node = NodeSelector::Only(vec![me]);
         let primitive =
             Arc::new(FaultPrimitive::Lie { node, lie: Lie::Forge { kind: says, to: None } });
-        self.record(me, EventKind::PrimitiveApplied { fault: FaultId(1), primitive: primitive });
+        self.record(me, EventKind::PrimitiveApplied { fault: FaultId(1), primitive });
         for k in 0..self.flights.len() {
             let Flight { from, to, ref msg } = self.flights[k];
             let Some(state) = self.state(from).filter(|_| fits(&self.flights[k])) else { continue };

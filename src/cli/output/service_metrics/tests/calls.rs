@@ -94,7 +94,7 @@ fn check_dependency(verdicts: &mut Verdicts, trace: &Trace, graph: &ServiceGraph
     let need = source.and_then(|source| source.spec.depends_on.get(callee));
     verdicts.judge("only dependencies are called", need.is_some(), || calls.to_string());
     if let Some(need) = need
-        && source.is_some_and(ResolvedService::is_outside)
+        && source.is_some_and(ResolvedService::is_traffic_source)
     {
         let (always, chance) = need.per_request.split();
         let each = u64::from(always + u32::from(chance > 0)) * u64::from(need.attempts);
@@ -125,7 +125,7 @@ fn is_mean_of_attempts(trace: &Trace, graph: &ServiceGraph, now: u64, mean: f64)
         let last_call = retries.chunk_by(|earlier, later| earlier + 1 == *later).last();
         attempts.push(1 + last_call.map_or(0, <[u16]>::len));
     }
-    let sources = graph.services.iter().filter(|part| part.is_outside());
+    let sources = graph.services.iter().filter(|part| part.is_traffic_source());
     let limits =
         sources.flat_map(|source| source.spec.depends_on.iter()).map(|(_, need)| need.attempts);
     mean <= f64::from(limits.max().unwrap_or(1))

@@ -227,7 +227,8 @@ fn random_scripts_end_and_are_safe_within_the_fault_model() {
             let mut scenario =
                 Scenario { until: Span::secs(4), ..Scenario::plain("t", (entry.make)(), 4) };
             let mut lines = random_script(&scenario, seed);
-            // These assume that messages arrive in time, so every other script only crashes one node.
+            // These assume that messages arrive in time, so every other script only crashes one
+            // node.
             let is_synchronous = ["generals", "three-phase-commit", "swim"].contains(&entry.name);
             if is_synchronous && seed % 2 == 0 {
                 lines.retain(|it| {
@@ -235,7 +236,7 @@ fn random_scripts_end_and_are_safe_within_the_fault_model() {
                         || ["->", "fires", "crash", "restart"].iter().all(|word| !it.contains(word))
                 });
             }
-            scenario.script = lines.iter().map(|it| (*it).to_owned().into()).collect();
+            scenario.script = lines.iter().map(|it| it.clone().into()).collect();
             assert_eq!(scenario.check(), Ok(()));
             let mut session = finish(act(scenario, seed));
             if !is_safe(&session) && (!is_synchronous || seed % 2 == 0) {

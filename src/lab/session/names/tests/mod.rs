@@ -177,7 +177,8 @@ fn sends(session: &Session, first: EventId) -> impl Iterator<Item = &Record> {
     records.filter(|it| matches!(it.what, EventKind::Sent { .. }))
 }
 
-/// Returns how the first message that a fault alters is shown, and how it is shown without the fault.
+/// Returns how the first message that a fault alters is shown, and how it is shown without the
+/// fault.
 fn first_lie(base: &Session, fault: FaultSpec) -> Option<[(String, Option<String>); 2]> {
     let (mut lying, mut honest, first) = (base.clone(), base.clone(), base.next_record());
     let is_slow = base.quorum(&base.snapshot()).is_none();

@@ -9,7 +9,7 @@ use crate::tui::input::fault_keys;
 use crate::tui::views::view_inputs::Selection;
 
 fn is_latent(lecturer: &mut Lecturer) -> bool {
-    lecturer.lab().faults.last().is_some_and(|(_, status)| *status == FaultStatus::Dormant)
+    lecturer.lab().faults.last().is_some_and(|(_, status)| *status == FaultStatus::Latent)
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn no_hint_heals_a_latent_fault_and_its_keys_activate_it() {
                 lecturer.press(keys);
                 lecturer.skip(millis);
             }
-            assert_ne!(lecturer.lab().faults[0].1, FaultStatus::Dormant, "{place}: {screen}");
+            assert_ne!(lecturer.lab().faults[0].1, FaultStatus::Latent, "{place}: {screen}");
         }
     }
     println!("{advised} advised; no way found: {unadvised:#?}");

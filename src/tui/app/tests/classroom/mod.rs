@@ -64,7 +64,7 @@ impl Lecturer {
     fn skip(&mut self, millis: u64) {
         let lab = self.lab();
         let end = lab.session().clock() + Span::millis(millis);
-        lab.session.advance_to(end, u64::MAX);
+        lab.simulate_to(end, u64::MAX);
         lab.refresh();
     }
 

@@ -14,7 +14,7 @@ fn on_slide(talk: &str, slide: &str) -> Lecturer {
     let mut lecturer = Lecturer::at(builtin_content::open_talk(talk).expect("it is built in"));
     let beats = &lecturer.0.presenter.as_ref().expect("a talk").talk.slides;
     let index = beats.iter().position(|beat| beat.name == slide).expect("such a slide");
-    navigate_talk::jump_to(&mut lecturer.0, TalkPosition::step_end(index));
+    navigate_talk::jump_to(&mut lecturer.0, TalkPosition::slide_end(index));
     lecturer
 }
 

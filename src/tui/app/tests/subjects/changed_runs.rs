@@ -9,7 +9,7 @@ use crate::lab::session::same_targets::for_rerun;
 use crate::lab::{Change, ComparisonRun, RunCommand, Seek, Session};
 use crate::share::share;
 use crate::sim::{Address, Domain, FaultId, Instant, ProcessState};
-use crate::tui::app::ends;
+use crate::tui::app::should_exit;
 use crate::tui::input::Code;
 use crate::tui::lab::comparison_menu::Group;
 use crate::tui::screen_context::startup_options::Shared;
@@ -268,7 +268,7 @@ fn saving_a_changed_run_does_not_save_the_earlier_one() {
     run.press("Os");
     run.key(Code::Esc);
     run.press("q");
-    assert!(!ends(&mut run.state));
+    assert!(!should_exit(&mut run.state));
     run.press("s");
     assert_eq!(run.lab().session().scenario().nodes, 5);
     assert!(!run.state.has_unsaved_run());

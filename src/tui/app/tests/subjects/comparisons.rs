@@ -15,7 +15,8 @@ use crate::sim::{
 use crate::tui::input::Code;
 use crate::tui::views::view_inputs::Selection;
 
-/// Each scenario, with words that only its own picture has, and words that only the other run's has.
+/// Each scenario, with words that only its own picture has, and words that only the other run's
+/// has.
 const DIFFERENCES: [(&str, &str, &str); 13] = [
     ("steady", "log ■", "sent conflicting pre-prepares"),
     ("multi-paxos-steady", "of the 3 promises", "is chosen"),

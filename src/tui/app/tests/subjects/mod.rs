@@ -1,4 +1,5 @@
-//! Reads the headline, the explanation and a comparison off the screen, and holds them to each other.
+//! Reads the headline, the explanation and a comparison off the screen, and holds them to each
+//! other.
 
 mod changed_runs;
 mod comparisons;

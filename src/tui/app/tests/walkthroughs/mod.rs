@@ -1,4 +1,5 @@
-//! Plays faults and repairs in real time, and holds their steps, verdicts and lanes to the raw trace.
+//! Plays faults and repairs in real time, and holds their steps, verdicts and lanes to the raw
+//! trace.
 //!
 //! With `--nocapture`, the sweeps print each walkthrough, and how many runs have steps.
 

@@ -92,7 +92,7 @@ impl FaultLabel {
         let Some(spec) = fault.map(NodeFault::spec) else { return FaultLabel::default() };
         let full_name = fault_descriptions::fault_name(spec);
         let class = faults::class(spec).title();
-        let short_variant = fault_descriptions::mark(spec);
+        let short_variant = fault_descriptions::short_name(spec);
         let class_and_variant = format!("{class}: {short_variant}");
 
         let border_room = room + PADDING;

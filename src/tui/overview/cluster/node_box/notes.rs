@@ -1,8 +1,8 @@
 //! The lines of a node's card that appear only when something is unusual, such as a long queue, a
 //! transaction in doubt or a skewed clock.
 //!
-//! Each function returns `None` if its line does not apply. All but `queue` also do if the line does
-//! not fit in `room` columns.
+//! Each function returns `None` if its line does not apply. All but `queue` also do if the line
+//! does not fit in `room` columns.
 //!
 //! A *card* is a node's box in the picture of a cluster. It shows either the node's log or, if
 //! `has_facts`, lines from the protocol's own diagram.

@@ -1,5 +1,5 @@
-//! A lesson figure with two timelines: the health monitors' alarms, and the clients' slow or failed
-//! requests.
+//! An exercise figure with two timelines: the health monitors' alarms, and the clients' slow or
+//! failed requests.
 //!
 //! ```text
 //! MONITOR: █ alarm for n1

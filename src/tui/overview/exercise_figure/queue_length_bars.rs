@@ -1,4 +1,4 @@
-//! A lesson figure that shows the length of each node's message queue as a bar.
+//! An exercise figure that shows the length of each node's message queue as a bar.
 //!
 //! ```text
 //! n1 leader    queue ████████······ 40

@@ -1,4 +1,4 @@
-//! A lesson figure that shows only what some observers know.
+//! An exercise figure that shows only what some observers know.
 //!
 //! It uses the *stage*, the widget that draws nodes as cards in a ring, with messages between them.
 //! A node that is not an observer is marked "hidden", and shows only its last message to them.

@@ -1,4 +1,4 @@
-//! Draws the measurements in a lesson figure, such as a count of failed requests. The first is
+//! Draws the measurements in an exercise figure, such as a count of failed requests. The first is
 //! shown in large block digits if there is room.
 
 use ratatui::buffer::Buffer;

@@ -1,5 +1,5 @@
-//! Maps the headlines of earlier releases to the current ones, so that older talk files can still
-//! name them in `shows:`.
+//! The former headlines that a stored talk may name in `shows:`, and the current ones that each
+//! stands for.
 
 /// The headlines of a run that is serving its clients or has just recovered.
 const SERVING: &[&str] = &["HEALTHY", "TOLERATED", "LATENT", "FAILOVER", "RECOVERED", "RECOVERING"];
@@ -12,8 +12,7 @@ pub(crate) fn satisfies(shown: &str, expected: &str) -> bool {
     // The current headlines that the former one may stand for, as lists to be searched together.
     let successors: &[&[&str]] = match expected {
         _ if shown == expected => return true,
-        // Release 0.1 showed these "healthy" headlines even in the pause between two slow requests.
-        // The overview now shows `DEGRADED` there, so accept that as well.
+        // These also covered the pause between two slow requests, which is `DEGRADED`.
         "1 LEADER" | "ALL WELL" | "IT HOLDS" => &[SERVING, &["DEGRADED"]],
         _ if expected.ends_with(" LEADS") => &[SERVING, &["DEGRADED"]],
         _ if expected.ends_with(" LEADERS") => &[&["STALE LEADER", "SPLIT BRAIN"]],

@@ -1,4 +1,4 @@
-//! The figure of a lesson step: one panel for each of its runs, side by side.
+//! The figure of an exercise step: one panel for each of its runs, side by side.
 //!
 //! The overview shows everything about a run. A figure shows only what the step's text is about.
 //! Below a common caption, each panel has a title, some measurements, and the step's `Picture`.
@@ -11,7 +11,7 @@
 //! ```
 //!
 //! A title includes the headline's word for the state of the run, such as NO LEADER. While the
-//! lesson asks a question, whatever would reveal the answer is hidden.
+//! exercise asks a question, whatever would reveal the answer is hidden.
 
 mod measured_values;
 mod monitor_vs_clients;
@@ -254,8 +254,8 @@ impl Figure<'_> {
             && session.diagram(snapshot, None).is_none()
     }
 
-    /// Draws the run's name and the headline's word. A lone panel has no name, and explains the word
-    /// instead.
+    /// Draws the run's name and the headline's word. A lone panel has no name, and explains the
+    /// word instead.
     fn draw_title(
         &self,
         panel: &Panel<'_>,
@@ -286,7 +286,7 @@ impl Figure<'_> {
 
     /// Returns whether the figure compares several runs that each have measurements, a fault and
     /// the headline "HEALTHY". The headlines are then hidden, because "HEALTHY" would contradict a
-    /// lesson text that describes the fault.
+    /// exercise text that describes the fault.
     fn is_before_any_failure(&self) -> bool {
         self.panels.len() > 1 && self.panels.iter().all(Panel::is_healthy_despite_fault)
     }
@@ -400,7 +400,7 @@ impl Figure<'_> {
         }
         if self.has_lane_chart() {
             let chart_area = rows.top(lane_chart_height);
-            // A click must not move a lesson's run to another time.
+            // A click must not move an exercise's run to another time.
             let ignored_hits = &mut Vec::new();
             lane_chart::draw(summary, run.session, options, chart_area, buf, ignored_hits);
         }

@@ -1,10 +1,10 @@
-//! Connects a lesson's state machine (`Tutor`) to the open run. The tutor sees key presses first,
-//! and can block user commands and playback.
+//! Connects an exercise's state machine (`Tutor`) to the open run. The tutor sees key presses
+//! first, and can block user commands and playback.
 //!
-//! The tutor decides what a lesson asks and how answers are graded. This module maps keys to its
+//! The tutor decides what an exercise asks and how answers are graded. This module maps keys to its
 //! inputs.
 //!
-//! A lesson that runs in the lab in this way is an *exercise*, such as a task, a review or the
+//! An exercise that runs in the lab in this way is an *exercise*, such as a task, a review or the
 //! exam. It controls the run until the learner leaves it to experiment freely.
 
 use std::collections::VecDeque;
@@ -15,7 +15,7 @@ use crate::english;
 use crate::lab::scenario::builtin;
 use crate::lab::{RunCommand, Session};
 use crate::lessons;
-use crate::lessons::format::LessonStep;
+use crate::lessons::format::ExerciseStep;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::page_content::{Block, FREE_PLAY};
 use crate::lessons::progress::Answer;
@@ -23,29 +23,29 @@ use crate::lessons::review_plan::Topic;
 use crate::lessons::tutor::comparison::SideBySideRuns;
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::lessons::tutor::{self, Section};
-use crate::lessons::{Input, Lesson, Page, Practice, Tutor};
+use crate::lessons::{Exercise, Input, Page, Practice, Tutor};
 use crate::sim::{Instant, Span};
 use crate::tui::input::Code;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::views::view_inputs::Selection;
 
-/// The longest that a learner should wait for a lesson step to play, in wall-clock microseconds.
+/// The longest that a learner should wait for an exercise step to play, in wall-clock microseconds.
 /// Playback speeds up to stay within it.
 const WAIT_MAX_US: u64 = 3_000_000;
 
-/// A lesson in progress.
+/// An exercise in progress.
 #[derive(Clone, Debug)]
-pub struct LessonController {
-    /// The name used to open the lesson.
+pub struct ExerciseController {
+    /// The name used to open the exercise.
     pub name: String,
-    /// The lesson page that is currently shown.
+    /// The exercise page that is currently shown.
     pub page: Page,
     pub(super) tutor: Tutor,
     /// Set while the step is a task of the course, or its explanation. It holds back the result
     /// until the learner has watched their fault play out.
     pub(super) attempt: Option<Attempt>,
-    /// The error in the lesson's file, if an edit made it invalid.
+    /// The error in the exercise's file, if an edit made it invalid.
     pub(crate) file_error: Option<String>,
     /// The last error from saving progress, stored so that it is shown only once.
     pub(crate) save_error: Option<String>,
@@ -53,19 +53,19 @@ pub struct LessonController {
     /// Set during a spaced-repetition review: the current question, and the remaining questions and
     /// score.
     pub(crate) review: Option<(Topic, Review)>,
-    /// Set when this lesson ends.
+    /// Set when this exercise ends.
     next: Option<NextLesson>,
-    /// Scroll offset of the lesson page, in rows.
+    /// Scroll offset of the exercise page, in rows.
     pub(crate) scroll: usize,
     /// The index of the choice that the arrow keys have selected.
     pub(crate) selected: Option<usize>,
     /// The sections of the last page, while that is shown.
     pub(crate) ending: Vec<Section>,
-    /// Whether an on-call case follows this lesson, instead of the next part of the course.
+    /// Whether an on-call case follows this exercise, instead of the next part of the course.
     pub(crate) leads_to_case: bool,
 }
 
-/// The learner's wait for the current lesson step to play.
+/// The learner's wait for the current exercise step to play.
 #[derive(Clone, Copy, Debug, Default)]
 struct StepWait {
     /// The virtual time at which the step will complete.
@@ -74,14 +74,14 @@ struct StepWait {
     waited_us: u64,
 }
 
-/// The lesson that follows another. Both texts are empty if there is none.
+/// The exercise that follows another. Both texts are empty if there is none.
 #[derive(Clone, Debug)]
 struct NextLesson {
     name: String,
     announcement: String,
 }
 
-/// Returns the command for a lesson's input. Answers and probes have none, because the page
+/// Returns the command for an exercise's input. Answers and probes have none, because the page
 /// names their keys.
 pub(crate) const fn command_for(input: &Input) -> Option<Command> {
     Some(match input {
@@ -95,22 +95,22 @@ pub(crate) const fn command_for(input: &Input) -> Option<Command> {
     })
 }
 
-/// Returns the title and length of a built-in lesson, without the cost of parsing it.
+/// Returns the title and length of a built-in exercise, without the cost of parsing it.
 fn announcement(name: &str) -> Option<String> {
     let (_, text) = lessons::LESSONS.iter().find(|(known, _)| *known == name)?;
     let (_, minutes) = lessons::heading(text)?;
     Some(format!("{} ({minutes} min)", builtin::field(text, "title")?))
 }
 
-impl LessonController {
-    /// Returns the name of the lesson that follows, once this one is over.
+impl ExerciseController {
+    /// Returns the name of the exercise that follows, once this one is over.
     pub(crate) fn next_lesson(&self) -> Option<&str> {
         let next = self.next.as_ref()?;
         if self.tutor.is_over() { Some(&next.name) } else { None }
     }
 
-    pub(crate) fn new(name: String, tutor: Tutor) -> LessonController {
-        LessonController {
+    pub(crate) fn new(name: String, tutor: Tutor) -> ExerciseController {
+        ExerciseController {
             name,
             page: Page::default(),
             tutor,
@@ -129,14 +129,14 @@ impl LessonController {
 
     /// Creates a controller that asks about `topic`, as one question of a review. `review`
     /// holds the remaining questions and the score.
-    pub(crate) fn review(topic: Topic, tutor: Tutor, review: Review) -> LessonController {
-        LessonController {
+    pub(crate) fn review(topic: Topic, tutor: Tutor, review: Review) -> ExerciseController {
+        ExerciseController {
             review: Some((topic, review)),
-            ..LessonController::new("review".to_owned(), tutor)
+            ..ExerciseController::new("review".to_owned(), tutor)
         }
     }
 
-    /// Returns whether the learner correctly answered the question of the lesson step with this
+    /// Returns whether the learner correctly answered the question of the exercise step with this
     /// name.
     pub(crate) fn answered_correctly(&self, step: &str) -> bool {
         self.tutor.given(step).is_some_and(|answer| answer.right)
@@ -163,7 +163,7 @@ impl LessonController {
         }
     }
 
-    /// Completes the last page once the lesson has ended.
+    /// Completes the last page once the exercise has ended.
     fn offer_next(&mut self, session: &Session) {
         if !self.tutor.is_over() {
             return;
@@ -248,7 +248,7 @@ impl LessonController {
             Input::Next => {
                 self.tutor.step(session, Input::Next)?;
                 // Skip the step that explains the task, because the result has shown its text.
-                if matches!(self.tutor.current_step(), LessonStep::Explain(_)) {
+                if matches!(self.tutor.current_step(), ExerciseStep::Explain(_)) {
                     self.tutor.step(session, Input::Next)?;
                 }
             }
@@ -263,7 +263,7 @@ impl LessonController {
         self.page.locked
     }
 
-    /// Advances the run towards `target`, stopping early if the current lesson step completes.
+    /// Advances the run towards `target`, stopping early if the current exercise step completes.
     /// Returns `false` if `moves_max` simulation steps were not enough.
     pub fn advance(&mut self, session: &mut Session, target: Instant, moves_max: u64) -> bool {
         // The narration of an attempt may go on after the goal is reached.
@@ -274,8 +274,8 @@ impl LessonController {
     }
 
     /// Returns the virtual time to advance to in this tick. This is `usual`, the time reached at
-    /// the current speed, unless the lesson step would then take longer than `WAIT_MAX_US` to play.
-    /// In that case it is a later time.
+    /// the current speed, unless the exercise step would then take longer than `WAIT_MAX_US` to
+    /// play. In that case it is a later time.
     pub fn hurry(&mut self, from: Instant, usual: Instant, real_us: u64) -> Instant {
         let due = self.tutor.due();
         if self.wait.due != due {
@@ -293,11 +293,11 @@ impl LessonController {
         usual.max(from + Span(share_of_tick as u64))
     }
 
-    /// Applies a user command if the lesson allows it, and returns whether playback should run.
-    /// During a lesson task, playback stays paused until the learner's first command.
+    /// Applies a user command if the exercise allows it, and returns whether playback should run.
+    /// During an exercise task, playback stays paused until the learner's first command.
     pub fn apply(&mut self, session: &mut Session, command: RunCommand) -> bool {
-        // Ignore the error if the lesson rejects the command, because the user was already told why
-        // when they pressed the key.
+        // Ignore the error if the exercise rejects the command, because the user was already told
+        // why when they pressed the key.
         let _ = self.tutor.apply(session, command);
         if self.controls_run() && self.has_missed_goal(session) {
             // There may be no hint left.
@@ -306,7 +306,7 @@ impl LessonController {
         self.lets_time_run()
     }
 
-    /// Checks whether the current lesson step is complete after the user has stepped through the
+    /// Checks whether the current exercise step is complete after the user has stepped through the
     /// run manually.
     pub fn judge(&mut self, session: &Session) {
         self.tutor.judge(session);
@@ -327,7 +327,7 @@ impl LessonController {
         }
     }
 
-    /// Returns the lesson input that `command` triggers on the current page, if any.
+    /// Returns the exercise input that `command` triggers on the current page, if any.
     pub(crate) fn input_for(&self, command: Command) -> Option<Input> {
         let mut inputs = self.page.offers.iter().map(|offer| &offer.input);
         inputs.find(|input| command_for(input) == Some(command)).cloned()
@@ -351,16 +351,16 @@ impl LessonController {
 
     /// Returns the name of the incident that the current page offers, if any.
     pub(crate) fn incident(&self) -> Option<&str> {
-        let LessonStep::End(end) = self.tutor.current_step() else { return None };
+        let ExerciseStep::End(end) = self.tutor.current_step() else { return None };
         if self.controls_run() { end.incident.as_deref() } else { None }
     }
 
-    /// Returns whether the lesson controls the run, as opposed to free play.
+    /// Returns whether the exercise controls the run, as opposed to free play.
     pub fn controls_run(&self) -> bool {
         self.page.kind != FREE_PLAY
     }
 
-    /// Returns the runs that the lesson shows side by side, with their display names.
+    /// Returns the runs that the exercise shows side by side, with their display names.
     pub fn beside(&self) -> Option<(&SideBySideRuns, Vec<String>)> {
         Some((self.tutor.beside()?, self.tutor.names_beside()))
     }
@@ -379,24 +379,19 @@ impl LessonController {
         self.tutor.current_diagram()
     }
 
-    /// Returns the question that the lesson sets out to answer, for use as its subtitle. Returns
-    /// `None` in a review, which does not say which lesson a question comes from.
+    /// Returns the question that the exercise sets out to answer, for use as its subtitle. Returns
+    /// `None` in a review, which does not say which exercise a question comes from.
     pub(crate) fn subtitle(&self) -> Option<&str> {
-        if self.review.is_some() { None } else { self.tutor.lesson().question.as_deref() }
+        if self.review.is_some() { None } else { self.tutor.exercise().question.as_deref() }
     }
 
     /// Returns how much may be shown about the incident event with the ID `step` without giving
-    /// away the lesson's answers.
+    /// away the exercise's answers.
     pub(crate) fn visibility(&self, step: &str) -> Visibility {
         self.tutor.visibility(step)
     }
 
-    /// Returns a sentence that says up to what time the side-by-side runs are identical.
-    pub fn told_beside(&self, now: Instant) -> String {
-        self.tutor.describe_common_prefix(now)
-    }
-
-    /// Returns whether the lesson has ended and the learner is not in free play.
+    /// Returns whether the exercise has ended and the learner is not in free play.
     pub fn is_over(&self) -> bool {
         self.tutor.is_over() && self.controls_run()
     }
@@ -409,7 +404,7 @@ impl LessonController {
         }
     }
 
-    /// Returns whether the lesson is waiting for an answer.
+    /// Returns whether the exercise is waiting for an answer.
     pub fn awaits_answer(&self) -> bool {
         let mut offers = self.page.offers.iter();
         offers.any(|offer| matches!(offer.input, Input::Digit(_) | Input::Reason(_)))
@@ -421,19 +416,19 @@ impl LessonController {
 }
 
 impl Lab {
-    /// Returns the lesson that controls the run, unless the learner has left it for the lab.
-    pub(in crate::tui) fn controlling_exercise(&self) -> Option<&LessonController> {
+    /// Returns the exercise that controls the run, unless the learner has left it for the lab.
+    pub(in crate::tui) fn controlling_exercise(&self) -> Option<&ExerciseController> {
         self.exercise.as_deref().filter(|exercise| exercise.controls_run())
     }
 
-    /// Returns whether the user controls time, rather than a lesson or a talk.
+    /// Returns whether the user controls time, rather than an exercise or a talk.
     pub(in crate::tui) fn user_controls_time(&self) -> bool {
         !self.is_in_exercise() && !self.is_in_talk()
     }
 
     /// Passes the learner's input to the tutor, which may change the run. Returns the tutor's
     /// reason if it refuses the input, or its notice.
-    pub(crate) fn step_lesson(&mut self, input: Input) -> Option<String> {
+    pub(crate) fn step_exercise(&mut self, input: Input) -> Option<String> {
         let phase = self.attempt().map(|attempt| attempt.phase);
         if phase == Some(Phase::Playing) && input == Input::Skip {
             self.skip_to_result();
@@ -447,7 +442,7 @@ impl Lab {
         let notice = exercise.tutor.take_notice();
         let name = exercise.name.clone();
         let step_number = exercise.tutor.step_index() + 1;
-        let step_count = exercise.tutor.lesson().steps().len();
+        let step_count = exercise.tutor.exercise().steps().len();
 
         if is_hint_in_attempt {
             self.refresh();
@@ -458,24 +453,24 @@ impl Lab {
         refusal.or(notice).map(english::sentence)
     }
 
-    /// Replaces the open lesson with an edited version of it, keeping the learner's position.
-    pub(crate) fn reload_lesson(&mut self, lesson: Lesson) {
+    /// Replaces the open exercise with an edited version of it, keeping the learner's position.
+    pub(crate) fn reload_exercise(&mut self, edited: Exercise) {
         let Some(exercise) = self.exercise.as_deref_mut() else { return };
-        exercise.tutor.revise(&mut self.session, lesson);
+        exercise.tutor.revise(&mut self.session, edited);
         exercise.attempt = None;
         self.reset_view();
     }
 
-    /// Resets the selection, scrolling and cached explanations after the lesson has moved or
+    /// Resets the selection, scrolling and cached explanations after the exercise has moved or
     /// replaced the run.
     pub(crate) fn reset_view(&mut self) {
         // Refresh the page first, because `sync_attempt` reads from it whether the learner has left
-        // the lesson for the lab.
+        // the exercise for the lab.
         if let Some(exercise) = &mut self.exercise {
             exercise.refresh(&self.session);
         }
         self.sync_attempt();
-        self.running = self.exercise.as_deref().is_some_and(LessonController::lets_time_run);
+        self.running = self.exercise.as_deref().is_some_and(ExerciseController::lets_time_run);
         if let Some(exercise) = self.exercise.as_deref()
             && let Some(node) = exercise.tutor.selects(&self.session)
         {
@@ -518,7 +513,7 @@ pub struct Review {
 /// The result of one question of a review.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ReviewAnswer {
-    /// The lesson that the question is about.
+    /// The exercise that the question is about.
     pub lesson: &'static str,
     pub is_right: bool,
 }
