@@ -234,7 +234,7 @@ fn best_containment<'a>(
     // cause of every event on the affected node.
     let is_direct_cause = |id: EventId| {
         id == first_effect
-            || (index.fault_records().get(&id) == Some(&fault)
+            || (index.fault_records.get(&id) == Some(&fault)
                 && !containment::is_clock_fault(session, id))
     };
 

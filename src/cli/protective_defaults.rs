@@ -99,7 +99,7 @@ fn default_timeouts(graph: &ServiceGraph, callee_index: usize) -> Vec<Protection
     for caller in graph.services.iter().filter(|caller| !caller.is_traffic_source()) {
         if let Some(dependency) =
             caller.dependencies.iter().position(|callee| *callee == callee_index)
-            && caller.need(dependency).timeout == DependencySpec::default().timeout
+            && caller.dependency_spec(dependency).timeout == DependencySpec::default().timeout
         {
             timeouts.push(Protection::Timeout {
                 caller: caller.name.clone(),

@@ -100,21 +100,16 @@ pub(crate) struct Value {
     /// `nodes` has its third value, and 2 otherwise.
     #[serde(default)]
     cost_by: Option<(String, Vec<u32>)>,
-    /// See [`Value::failure_modes`].
-    #[serde(default)]
-    pub loses: Vec<(Symptom, String)>,
+    /// The ways in which a design with this value can fail: each has the symptom, and a sentence
+    /// that explains the mechanism.
+    #[serde(default, rename = "loses")]
+    pub failure_modes: Vec<(Symptom, String)>,
     /// The template variables that this value sets.
     #[serde(default)]
     set: Variables,
 }
 
-impl Value {
-    /// Lists the ways in which this value can cause a defeat: the symptom that the run must show,
-    /// and a sentence that explains the mechanism.
-    pub fn failure_modes(&self) -> &[(Symptom, String)] {
-        &self.loses
-    }
-}
+impl Value {}
 
 /// A set of faults that a design must survive.
 #[derive(Debug, Deserialize)]

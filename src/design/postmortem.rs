@@ -205,7 +205,7 @@ fn find_suspects(
 ) -> Vec<Loss> {
     let mut suspects = Vec::new();
     for option in 0..brief.options.len() {
-        for (symptom, mechanism) in brief.value(design, option).failure_modes() {
+        for (symptom, mechanism) in &brief.value(design, option).failure_modes {
             if symptom.explains_safety_violation() == breach.is_unsafe()
                 && let Some(measurement) = examination.measure(*symptom, session)
             {

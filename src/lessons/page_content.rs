@@ -181,11 +181,6 @@ impl OptionState {
 }
 
 impl Page {
-    /// Returns the number of the current exercise step, starting at 1.
-    pub(crate) const fn step_number(&self) -> usize {
-        self.step_number
-    }
-
     /// Returns the input that runs the experiment bound to the key `letter`, if that experiment is
     /// available.
     pub fn probe(&self, letter: char) -> Option<Input> {
@@ -199,7 +194,7 @@ impl Page {
     /// Formats the page as plain text.
     pub fn plain(&self) -> String {
         let mut text =
-            format!("{} ({}/{}, {})\n", self.title, self.step_number(), self.step_count, self.kind);
+            format!("{} ({}/{}, {})\n", self.title, self.step_number, self.step_count, self.kind);
         let mut previous: Option<&Block> = None;
         for block in &self.blocks {
             let continues_previous = previous.is_some_and(|previous| previous.goes_on(block));

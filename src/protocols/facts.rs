@@ -13,8 +13,7 @@ use super::common::diagram::{Diagram, Moment, Storage};
 use super::common::topic::Topic;
 use super::message_facts::{Label, MessageFacts, Phase};
 use super::{
-    Entry, PROTOCOLS, ProtocolSpec, byzantine_generals, gossip, hotstuff, mesh, paxos, pbft,
-    phi_accrual, primary_backup, quorum_store, raft, swim, tendermint, three_phase_commit,
+    PROTOCOLS, ProtocolSpec, hotstuff, paxos, pbft, primary_backup, quorum_store, raft, tendermint,
     two_phase_commit,
 };
 use crate::sim::kernel::faults::corruption::{CHECKSUM, SCRUB};
@@ -98,25 +97,6 @@ pub(crate) struct Facts {
     /// Describes one of the protocol's own messages. Other code calls `MessageFacts::of`.
     pub(super) message: fn(&MessageSummary, Option<&MessageSummary>) -> MessageFacts,
 }
-
-/// Every protocol with its facts. The length makes it a compile error to omit one.
-pub(super) static ALL: [(&Entry, &Facts); PROTOCOLS.len()] = [
-    (&raft::ENTRY, &raft::facts::FACTS),
-    (&quorum_store::ENTRY, &quorum_store::facts::FACTS),
-    (&byzantine_generals::ENTRY, &byzantine_generals::facts::FACTS),
-    (&gossip::ENTRY, &gossip::facts::FACTS),
-    (&swim::ENTRY, &swim::facts::FACTS),
-    (&phi_accrual::ENTRY, &phi_accrual::facts::FACTS),
-    (&paxos::single::ENTRY, &paxos::single::facts::FACTS),
-    (&paxos::multi::ENTRY, &paxos::multi::facts::FACTS),
-    (&tendermint::ENTRY, &tendermint::facts::FACTS),
-    (&hotstuff::ENTRY, &hotstuff::facts::FACTS),
-    (&two_phase_commit::ENTRY, &two_phase_commit::facts::FACTS),
-    (&three_phase_commit::ENTRY, &three_phase_commit::facts::FACTS),
-    (&primary_backup::ENTRY, &primary_backup::facts::FACTS),
-    (&pbft::ENTRY, &pbft::facts::FACTS),
-    (&mesh::ENTRY, &mesh::facts::FACTS),
-];
 
 impl Default for &'static Facts {
     fn default() -> &'static Facts {
@@ -213,7 +193,7 @@ impl TimerPurpose {
             (ClientTimer::AttemptTimeout { serial: 0 }.name(), TimerPurpose::Attempt),
             (ClientTimer::Retry { serial: 0 }.name(), TimerPurpose::Retry),
         ];
-        let protocol_timers = ALL.iter().flat_map(|(_, facts)| facts.timers);
+        let protocol_timers = PROTOCOLS.iter().flat_map(|entry| entry.facts.timers);
         let mut timers = CLIENT_TIMERS.iter().chain(protocol_timers);
         timers.find(|(timer, _)| *timer == name).map(|(_, purpose)| *purpose)
     }
@@ -362,23 +342,7 @@ impl ProtocolSpec {
     /// Returns the protocol's facts. For a run, use `Session::facts`, which allows for a custom
     /// protocol.
     pub(crate) const fn facts(&self) -> &'static Facts {
-        match self {
-            ProtocolSpec::Raft(_) => &raft::facts::FACTS,
-            ProtocolSpec::Generals(_) => &byzantine_generals::facts::FACTS,
-            ProtocolSpec::PhiAccrual(_) => &phi_accrual::facts::FACTS,
-            ProtocolSpec::QuorumStore(_) => &quorum_store::facts::FACTS,
-            ProtocolSpec::Gossip(_) => &gossip::facts::FACTS,
-            ProtocolSpec::Swim(_) => &swim::facts::FACTS,
-            ProtocolSpec::Paxos(_) => &paxos::single::facts::FACTS,
-            ProtocolSpec::MultiPaxos(_) => &paxos::multi::facts::FACTS,
-            ProtocolSpec::Tendermint(_) => &tendermint::facts::FACTS,
-            ProtocolSpec::HotStuff(_) => &hotstuff::facts::FACTS,
-            ProtocolSpec::TwoPhaseCommit(_) => &two_phase_commit::facts::FACTS,
-            ProtocolSpec::ThreePhaseCommit(_) => &three_phase_commit::facts::FACTS,
-            ProtocolSpec::PrimaryBackup(_) => &primary_backup::facts::FACTS,
-            ProtocolSpec::Pbft(_) => &pbft::facts::FACTS,
-            ProtocolSpec::Mesh(_) => &mesh::facts::FACTS,
-        }
+        self.entry().facts
     }
 
     /// Returns the quorum at the start of a run, or `None` if the protocol has no quorum.
@@ -432,8 +396,8 @@ mod tests {
 
     #[test]
     fn a_timer_name_means_the_same_in_every_protocol() {
-        for (entry, facts) in &ALL {
-            for (name, purpose) in facts.timers {
+        for entry in PROTOCOLS {
+            for (name, purpose) in entry.facts.timers {
                 assert_eq!(TimerPurpose::of(name), Some(*purpose), "{name} in {}", entry.name);
             }
         }

@@ -9,7 +9,8 @@
 //! Several protocols have a `Prepare` or an `Ack`, so kinds are matched by identity, not by name. A
 //! message that no built-in protocol lists gets the default facts.
 
-use super::facts::{self, has_kind};
+use super::PROTOCOLS;
+use super::facts::has_kind;
 use crate::sim::{Address, MessageSummary};
 
 /// The full and the abbreviated name of a message.
@@ -126,12 +127,13 @@ impl Claim {
 impl MessageFacts {
     /// Returns the facts about a message. `cause` is the message that it responds to, if any.
     pub(crate) fn of(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageFacts {
-        let Some((entry, facts)) = facts::ALL
+        let Some(entry) = PROTOCOLS
             .iter()
-            .find(|(entry, _)| entry.messages.iter().any(|kind| has_kind(message, kind)))
+            .find(|entry| entry.messages.iter().any(|kind| has_kind(message, kind)))
         else {
             return MessageFacts::default();
         };
+        let facts = entry.facts;
 
         // Each protocol has its own word for the epoch, such as `term`, and names the field so.
         let has_epoch = message.kind.fields.first() == Some(&entry.terminology.epoch);

@@ -12,9 +12,7 @@
 
 pub mod byzantine_generals;
 pub mod common;
-mod descriptions;
 pub(crate) mod facts;
-
 pub mod gossip;
 pub mod hotstuff;
 pub mod mesh;
@@ -34,6 +32,7 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
+use self::facts::{Facts, Leadership};
 use crate::sim::{MessageKind, Span, SpanRange, Terminology};
 
 /// A protocol and its settings: the value of `protocol:` in a scenario file.
@@ -90,19 +89,14 @@ impl ProtocolSpec {
 
     /// Returns whether the protocol has a leader that a fault can target.
     pub const fn has_leader(&self) -> bool {
-        !matches!(
-            self,
-            ProtocolSpec::PhiAccrual(_)
-                | ProtocolSpec::QuorumStore(_)
-                | ProtocolSpec::Gossip(_)
-                | ProtocolSpec::Swim(_)
-                | ProtocolSpec::Mesh(_)
-        )
+        // Paxos has no leader, but its latest proposer serves as the target.
+        !matches!(self.facts().leadership, Leadership::None)
+            || matches!(self, ProtocolSpec::Paxos(_))
     }
 
     /// Returns the protocol's optional settings as (default, description) pairs. The default is
     /// written as in a scenario file, such as `semi_sync: false`.
-    pub const fn further(&self) -> &'static [(&'static str, &'static str)] {
+    pub const fn optional_settings(&self) -> &'static [(&'static str, &'static str)] {
         match self {
             ProtocolSpec::Raft(_) => raft::OMITTED_SETTINGS,
             ProtocolSpec::PrimaryBackup(_) => primary_backup::OPTIONAL_SETTINGS,
@@ -141,6 +135,8 @@ impl ProtocolSpec {
 pub struct Entry {
     /// The name used on the command line.
     pub name: &'static str,
+    /// The name in text for people: `Raft`, `two-phase commit`, `PBFT`.
+    pub display_name: &'static str,
     /// Aliases for `name`.
     pub aliases: &'static [&'static str],
     /// A one-line description.
@@ -151,6 +147,8 @@ pub struct Entry {
     pub fails_under: &'static str,
     /// A one- or two-sentence introduction to how the protocol works when there are no faults.
     pub introduction: &'static str,
+    /// Three sentences on how the protocol works, for `faultlab protocols`.
+    pub how_it_works: &'static str,
     /// The protocol's own names for the generic `NodeStatus` fields, such as "term" or "view" for
     /// the epoch.
     pub terminology: Terminology,
@@ -158,13 +156,15 @@ pub struct Entry {
     pub source: &'static str,
     /// The supported cluster sizes.
     pub nodes: RangeInclusive<u64>,
-    /// Descriptions of what a Byzantine node sends, one for each `LieKind` in the order `Contrary`,
+    /// Descriptions of what a Byzantine node sends, one for each `LieKind` in the order `Opposite`,
     /// `Value`, `Denial`.
     pub byzantine_behaviours: [&'static str; 3],
     /// The names of the properties that the oracles (property checkers) check for this protocol.
     pub properties: &'static [&'static str],
     /// The message types that the protocol's nodes exchange.
     pub messages: &'static [&'static MessageKind],
+    /// Describes the protocol to the lab, the lessons and cause analysis.
+    pub(crate) facts: &'static Facts,
     /// Creates the protocol's default configuration.
     pub make: fn() -> ProtocolSpec,
 }
@@ -277,6 +277,7 @@ mod tests {
             for text in [entry.tolerates, entry.fails_under, entry.introduction, entry.source] {
                 assert!(!text.is_empty(), "{}", entry.name);
             }
+            assert_eq!(entry.how_it_works.matches('.').count(), 3, "{}", entry.name);
         }
     }
 }

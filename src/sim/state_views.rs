@@ -35,15 +35,6 @@ pub struct NodeSnapshot {
 }
 
 impl NodeSnapshot {
-    /// Returns the role, epoch and log length that the node last reported.
-    pub(crate) const fn status(&self) -> &NodeStatus {
-        &self.status
-    }
-
-    pub(crate) const fn process_state(&self) -> ProcessState {
-        self.process_state
-    }
-
     /// Returns whether the node is neither paused nor crashed.
     pub(crate) const fn is_running(&self) -> bool {
         matches!(self.process_state, ProcessState::Up)
@@ -55,11 +46,6 @@ impl NodeSnapshot {
 
     pub(crate) const fn is_crashed(&self) -> bool {
         matches!(self.process_state, ProcessState::Down)
-    }
-
-    /// Returns which disk writes survive a crash.
-    pub(crate) const fn durability(&self) -> CrashDurability {
-        self.durability
     }
 }
 
@@ -119,8 +105,8 @@ impl WorldSnapshot {
     pub(crate) fn leader(&self) -> Option<Address> {
         self.nodes
             .iter()
-            .filter(|node| node.status().role.is_leading() && !node.is_crashed())
-            .max_by_key(|node| node.status().epoch)
+            .filter(|node| node.status.role.is_leading() && !node.is_crashed())
+            .max_by_key(|node| node.status.epoch)
             .map(|node| node.address)
     }
 }

@@ -17,7 +17,7 @@ const SLIDE_TIME: Span = Span::secs(30);
 
 /// Makes a talk of a scenario's script. It has no slides if the script does nothing.
 pub(crate) fn of_script(scenario: Scenario, seed: u64) -> Talk {
-    let protocol = scenario.protocol.entry().display_name();
+    let protocol = scenario.protocol.entry().display_name;
     let goal = format!("A run of {protocol}, one message at a time.");
     let mut talk = Talk::new(scenario.title.clone(), goal);
 

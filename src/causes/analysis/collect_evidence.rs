@@ -190,7 +190,7 @@ fn errors_in_slice<'a>(measurements: &'a Measurements, slice: &Slice) -> Vec<&'a
 
 fn healing_times(trace: &dyn Memory, index: &Index) -> BTreeMap<FaultId, Instant> {
     let mut times = BTreeMap::new();
-    for record in index.fault_records().keys().filter_map(|id| trace.record(*id)) {
+    for record in index.fault_records.keys().filter_map(|id| trace.record(*id)) {
         if let EventKind::Healed(fault) = record.what {
             times.insert(fault, record.at);
         }

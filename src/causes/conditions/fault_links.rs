@@ -53,7 +53,9 @@ fn shows_primitive(fact: &Fact, primitive: &FaultPrimitive) -> bool {
             _ => false,
         },
         // Each of these can make a crash lose writes. `Early` replies before the fsync.
-        P::Disk { .. } | P::Early { .. } | P::Setting { setting: Setting::Flush { .. }, .. } => {
+        P::Disk { .. }
+        | P::ReplyBeforeFsync { .. }
+        | P::Setting { setting: Setting::Flush { .. }, .. } => {
             is_at_target && matches!(kind, K::DiskLoss | K::VoteAfterDiskLoss { .. })
         }
         P::Setting { setting: Setting::Timers { .. }, .. } => {

@@ -111,7 +111,7 @@ pub(super) fn is_always_on(mechanism: &str) -> bool {
 
 /// Returns the first trace record that injects, applies or heals one of `faults`.
 pub(super) fn first_fault_record(index: &Index, faults: &[FaultId]) -> Option<EventId> {
-    index.fault_records().iter().find(|(_, fault)| faults.contains(fault)).map(|(id, _)| *id)
+    index.fault_records.iter().find(|(_, fault)| faults.contains(fault)).map(|(id, _)| *id)
 }
 
 /// Returns whether the record `id` applies a fault to a clock.

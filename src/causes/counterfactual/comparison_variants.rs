@@ -36,7 +36,7 @@ impl fmt::Display for RunVariant {
         match self {
             RunVariant::Without(fault, description) => write!(f, "without {fault} ({description})"),
             RunVariant::With(Change::Algorithm(id)) => {
-                let name = name_lookup::protocol(id).map_or(*id, |entry| entry.display_name());
+                let name = name_lookup::protocol(id).map_or(*id, |entry| entry.display_name);
                 write!(f, "with {name}")
             }
             RunVariant::With(change) => write!(f, "with {change}"),

@@ -144,7 +144,7 @@ const fn recipient_of(record: &Record) -> Option<Address> {
 /// Returns the fault responsible for trace record `cause`, if that record either applies a fault or
 /// is a crash or pause that a fault caused.
 fn fault_behind(session: &Session, index: &Index, cause: EventId) -> Option<FaultId> {
-    if let Some(fault) = index.fault_records().get(&cause) {
+    if let Some(fault) = index.fault_records.get(&cause) {
         return Some(*fault);
     }
     // A `Life` record is a change of process state.
@@ -161,7 +161,7 @@ fn fault_behind(session: &Session, index: &Index, cause: EventId) -> Option<Faul
 
 /// Returns the first fault among the direct causes of `record`.
 fn cited_fault(record: &Record, index: &Index) -> Option<FaultId> {
-    record.because.iter().find_map(|cause| index.fault_records().get(&cause.id())).copied()
+    record.because.iter().find_map(|cause| index.fault_records.get(&cause.id())).copied()
 }
 
 /// Formats the affected messages, as in `12 messages to n4 (crashed)`.

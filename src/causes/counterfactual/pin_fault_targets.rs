@@ -61,7 +61,7 @@ fn pin_plan(plan: &Plan, injected_at: Instant, applied: &[AppliedStep]) -> Plan 
         let delay = if planned.contains(&delay) { delay } else { delay + Span(1) };
         steps.push((StartCondition::After(delay), step.primitive.clone()));
     }
-    if plan.guard.is_some() {
+    if plan.bake_time.is_some() {
         // A plan with a `guard` is a staged rollout, which halts at an unhealthy node. Keep the
         // steps that were never applied, because the rollout may get further in a rerun.
         steps.extend(plan.steps.iter().skip(applied.len()).cloned());

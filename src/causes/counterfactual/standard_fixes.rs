@@ -70,7 +70,7 @@ fn pool_timeouts(session: &Session, graph: &ServiceGraph) -> Vec<String> {
     for service in overloaded_services(session, graph) {
         let caller = &graph.services[service];
         for dependency in 0..caller.dependencies.len() {
-            let call = caller.need(dependency);
+            let call = caller.dependency_spec(dependency);
             // A pool with a connection for each worker cannot run out, unless a worker makes calls
             // in parallel or holds on to its connection.
             let can_run_out =
@@ -86,7 +86,7 @@ fn pool_timeouts(session: &Session, graph: &ServiceGraph) -> Vec<String> {
     let mut settings = Vec::new();
     for Pool { service, dependency, .. } in pools.into_iter().take(POOLS_MAX) {
         let caller = &graph.services[service];
-        let call = caller.need(dependency);
+        let call = caller.dependency_spec(dependency);
         let callee = &graph.services[caller.dependencies[dependency]].name;
         // The wait now ends when a caller gives up, or at the call's own timeout. Try fractions of
         // that time.
@@ -163,7 +163,7 @@ fn shortest_caller_timeout(graph: &ServiceGraph, service: usize) -> Span {
                 shortest = shortest.min(queue.visibility_timeout);
                 continue;
             }
-            let call = caller.need(dependency);
+            let call = caller.dependency_spec(dependency);
             shortest = shortest.min(call.timeout).min(call.deadline.unwrap_or(Span::LONGEST));
             if seen.insert(index) {
                 unvisited.push(index);

@@ -56,7 +56,9 @@ impl Claim<'_> {
     pub fn is_still_waiting(&self, outer: Span, inner: Span) -> bool {
         let graph = self.trace.scenario.service_graph().expect("a service graph");
         let timeout = |from, to| {
-            graph.caller_and_dependency(from, to).map(|(it, index)| it.need(index).timeout)
+            graph
+                .caller_and_dependency(from, to)
+                .map(|(it, index)| it.dependency_spec(index).timeout)
         };
         self.record.who.is_some_and(|caller| timeout(caller, self.node) == Some(outer))
             && timeout(self.node, self.peer) == Some(inner)
@@ -195,7 +197,7 @@ impl Claim<'_> {
         let graph = self.trace.scenario.service_graph().expect("a service graph");
         let (caller, index) =
             graph.caller_and_dependency(self.node, self.peer).expect("a dependency");
-        let need = caller.need(index);
+        let need = caller.dependency_spec(index);
         let mut notes = self.trace.notes(self.node, self.record.id).map(|(_, note)| note);
         let load = notes.rfind(|note| {
             use ProtocolEvent::{OverloadCleared, Overloaded, PoolExhausted};

@@ -143,7 +143,7 @@ impl<'a> CausalGraph<'a> {
 
         // The node's latest role change or suspicion, and its latest restart, set the conditions.
         let Some(node) = action.who else { return };
-        for table in [self.index.role_changes_and_suspicions(), self.index.restarts()] {
+        for table in [&self.index.role_changes_and_suspicions, &self.index.restarts] {
             if let Some(latest) = Index::last_before(table, node, action.id) {
                 edges.push(Edge::indirect(latest));
             }
@@ -158,7 +158,7 @@ impl<'a> CausalGraph<'a> {
         let send = first_cause(delivery)?;
 
         // Find the sender's own suspicion of the same node, which it may in turn have learned.
-        let table = self.index.role_changes_and_suspicions();
+        let table = &self.index.role_changes_and_suspicions;
         let ids = Index::recent(table, sender, self.memory, (Instant::ZERO, send));
         let at_sender =
             ids.filter_map(|id| self.record(id)).find(|record| record.what == suspicion.what)?;
@@ -176,7 +176,7 @@ impl<'a> CausalGraph<'a> {
             return None;
         }
         let node = record.who?;
-        let table = self.index.process_state_changes();
+        let table = &self.index.process_state_changes;
         let mut changes = Index::recent(table, node, self.memory, (cause.at, record.id));
         changes.find(|id| {
             self.record(*id).is_some_and(|change| {

@@ -107,16 +107,16 @@ pub struct Index {
     /// (client, serial number).
     pub request_records: BTreeMap<(Address, u32), Vec<EventId>>,
     /// Each node's role changes and suspicions, in order.
-    pub states: BTreeMap<Address, Vec<EventId>>,
+    pub role_changes_and_suspicions: BTreeMap<Address, Vec<EventId>>,
     /// Each node's restarts, in order.
-    pub boots: BTreeMap<Address, Vec<EventId>>,
+    pub restarts: BTreeMap<Address, Vec<EventId>>,
     /// Each node's changes of process state (up, paused, down), in order.
-    pub state_changes: BTreeMap<Address, Vec<EventId>>,
+    pub process_state_changes: BTreeMap<Address, Vec<EventId>>,
     /// Deliveries that a fault delayed, by recipient, in order.
     pub late: BTreeMap<Address, Vec<EventId>>,
     /// Messages dropped by a fault or a stopped node, listed under both sender and recipient, in
     /// order.
-    pub dropped: BTreeMap<Address, Vec<EventId>>,
+    pub dropped_messages: BTreeMap<Address, Vec<EventId>>,
     /// For each fault, the trace record of its first effect that is distinguishable from normal
     /// behaviour.
     pub effects: BTreeMap<FaultId, EventId>,
@@ -132,27 +132,6 @@ pub struct Index {
 }
 
 impl Index {
-    /// Returns the map from each record that injects, applies or heals a fault to that fault.
-    pub(crate) const fn fault_records(&self) -> &BTreeMap<EventId, FaultId> {
-        &self.fault_records
-    }
-
-    pub(crate) const fn role_changes_and_suspicions(&self) -> &RecordsByNode {
-        &self.states
-    }
-
-    pub(super) const fn restarts(&self) -> &RecordsByNode {
-        &self.boots
-    }
-
-    pub(super) const fn process_state_changes(&self) -> &RecordsByNode {
-        &self.state_changes
-    }
-
-    pub(super) const fn dropped_messages(&self) -> &RecordsByNode {
-        &self.dropped
-    }
-
     /// Indexes all stored records before `end`.
     pub fn read(memory: &dyn Memory, end: EventId, network: &NetworkSpec) -> Index {
         let mut index = Index { normal_latency_max: noise(network), ..Index::default() };
@@ -186,7 +165,7 @@ impl Index {
                 }
             }
             EventKind::Noted(ProtocolEvent::Role { .. } | ProtocolEvent::Suspects(_)) => {
-                push(&mut self.states, node, record.id);
+                push(&mut self.role_changes_and_suspicions, node, record.id);
             }
             EventKind::Noted(ProtocolEvent::ValueStored(stored)) => {
                 // A version is a timestamp and the node that assigned it. Only that node's clock
@@ -206,7 +185,7 @@ impl Index {
             }
             // The first boot has no cause, and is not a restart.
             EventKind::Booted if !record.because.is_empty() => {
-                push(&mut self.boots, node, record.id);
+                push(&mut self.restarts, node, record.id);
             }
             EventKind::StateChanged(process_state) => {
                 self.index_process_state(memory, record, *process_state);
@@ -215,8 +194,8 @@ impl Index {
                 push(&mut self.late, node, record.id);
             }
             EventKind::Dropped { from, .. } if cites_interference(record) => {
-                push(&mut self.dropped, node, record.id);
-                push(&mut self.dropped, Some(*from), record.id);
+                push(&mut self.dropped_messages, node, record.id);
+                push(&mut self.dropped_messages, Some(*from), record.id);
             }
             _ => {}
         }
@@ -229,7 +208,7 @@ impl Index {
         record: &Record,
         process_state: ProcessState,
     ) {
-        push(&mut self.state_changes, record.who, record.id);
+        push(&mut self.process_state_changes, record.who, record.id);
         let Some(node) = record.who else { return };
         if let Some(pause) = self.paused.remove(&node) {
             self.note_pause_effect(memory, pause, record.at);
@@ -282,7 +261,8 @@ impl Index {
         node: Address,
         at: Instant,
     ) -> Option<(ProcessState, Instant)> {
-        let changes = self.state_changes.get(&node)?.iter().filter_map(|id| memory.record(*id));
+        let changes =
+            self.process_state_changes.get(&node)?.iter().filter_map(|id| memory.record(*id));
         let last = changes.take_while(|record| record.at <= at).last()?;
         match last.what {
             EventKind::StateChanged(process_state) if process_state != ProcessState::Up => {

@@ -58,8 +58,8 @@ impl<'a> CausalGraph<'a> {
             }
             // Do the same for every node that has lost a message or stopped.
             Subject::World => {
-                let with_drops = self.index.dropped_messages().keys();
-                let with_downtime = self.index.process_state_changes().keys();
+                let with_drops = self.index.dropped_messages.keys();
+                let with_downtime = self.index.process_state_changes.keys();
                 for node in with_drops.chain(with_downtime) {
                     self.add_missed_messages(*node, finding, roots);
                 }
@@ -91,7 +91,7 @@ impl<'a> CausalGraph<'a> {
             None => Instant(finding.at.0.saturating_sub(LOOK_BACK.0)),
         };
         let drops =
-            Index::recent(self.index.dropped_messages(), node, self.memory, (since, finding.event));
+            Index::recent(&self.index.dropped_messages, node, self.memory, (since, finding.event));
         roots.extend(drops.take(DROPPED_ROOTS_MAX).map(Edge::direct));
         if let Some(downtime) = self.recent_downtime(node, since, finding.event) {
             roots.push(Edge::direct(downtime));
@@ -101,7 +101,7 @@ impl<'a> CausalGraph<'a> {
     /// If `node` was paused or down at some time between `since` and record `end`, and for longer
     /// than the normal message latency, returns its latest change of process state.
     fn recent_downtime(self, node: Address, since: Instant, end: EventId) -> Option<EventId> {
-        let table = self.index.process_state_changes();
+        let table = &self.index.process_state_changes;
         let ids = Index::recent(table, node, self.memory, (Instant::ZERO, end));
         let mut changes = ids.filter_map(|id| self.record(id));
         let latest = changes.next()?;
@@ -147,7 +147,7 @@ impl<'a> CausalGraph<'a> {
     }
 
     fn last_restart_with_lost_writes(self, node: Address, end: EventId) -> Option<EventId> {
-        let ids = Index::recent(self.index.restarts(), node, self.memory, (Instant::ZERO, end));
+        let ids = Index::recent(&self.index.restarts, node, self.memory, (Instant::ZERO, end));
         let mut restarts = ids.filter_map(|id| self.record(id));
         let restart = restarts.find(|boot| writes_lost_at_boot(self.memory, boot).is_some())?;
         Some(restart.id)

@@ -60,7 +60,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
             "mechanisms": results.json(),
         }))?;
     } else {
-        let name = protocol.display_name();
+        let name = protocol.display_name;
         let seeds = english::count(args.seeds, "seed");
         let title = format!("Effect of each mechanism on {name}, {seeds} per failure class\n");
         print(title + &results.text())?;

@@ -102,7 +102,7 @@ impl ProtocolDescription {
 
     fn to_json(&self) -> Value {
         let entry = self.entry;
-        let further_settings = self.settings.further().iter();
+        let further_settings = self.settings.optional_settings().iter();
         let lies = LIE_KINDS.iter().zip(entry.byzantine_behaviours);
 
         let mut object = summary_json(entry);
@@ -139,7 +139,7 @@ impl ProtocolDescription {
 
     fn overview(&self) -> String {
         let entry = self.entry;
-        let title = wrap_hanging(&format!("{}: ", entry.display_name()), entry.title);
+        let title = wrap_hanging(&format!("{}: ", entry.display_name), entry.title);
         let nodes = format!("{} to {}", entry.nodes.start(), entry.nodes.end());
         let names = std::iter::once(&entry.name).chain(entry.aliases).join(", ");
         let facts = [
@@ -149,7 +149,7 @@ impl ProtocolDescription {
             ("names", &names),
             ("source", entry.source),
         ];
-        format!("{title}\n{}\n{}", paragraph(entry.how_it_works()), definitions(0, &facts))
+        format!("{title}\n{}\n{}", paragraph(entry.how_it_works), definitions(0, &facts))
     }
 
     /// Lists the *properties*, the conditions that are checked during a run of this protocol. Each
@@ -247,7 +247,7 @@ impl ProtocolDescription {
         };
         let mut text = format!("\n{heading}\n{}", wrap_long_lines(&defaults, 4));
 
-        let further = self.settings.further();
+        let further = self.settings.optional_settings();
         if !further.is_empty() {
             text += "\nFurther settings and their defaults\n";
             text += &definitions(2, further);

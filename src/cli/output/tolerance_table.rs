@@ -195,7 +195,7 @@ fn markdown(cells: &[Cell]) -> String {
             .filter(|cell| cell.protocol == protocol.name && cell.strength == Strength::OneFault)
             .map(markdown_verdict)
             .join(" | ");
-        let _ = writeln!(text, "| {} | {verdicts} |", protocol.display_name());
+        let _ = writeln!(text, "| {} | {verdicts} |", protocol.display_name);
     }
     text
 }

@@ -215,6 +215,7 @@ fn lever(primitive: &FaultPrimitive) -> String {
         FaultPrimitive::Corrupt { node, site, rate } => {
             format!("Corrupt {{ node: {node:?}, spot: {site:?}, rate: {rate:?} }}")
         }
+        FaultPrimitive::ReplyBeforeFsync { node } => format!("Early {{ node: {node:?} }}"),
         other => format!("{other:?}"),
     }
 }

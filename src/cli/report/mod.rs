@@ -295,7 +295,7 @@ fn heading(source: &Source) -> String {
         let instances = english::count(scenario.nodes, "instance");
         format!("{}, {instances}", english::count(services, "service"))
     } else {
-        let protocol = scenario.protocol.entry().display_name();
+        let protocol = scenario.protocol.entry().display_name;
         format!("{protocol}, {}", english::count(scenario.nodes, "node"))
     };
 

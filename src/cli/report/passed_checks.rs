@@ -62,7 +62,7 @@ impl ReportContext<'_> {
         }
 
         if invariants.len() > NAMED_MAX {
-            let protocol = self.session.scenario().protocol.entry().display_name();
+            let protocol = self.session.scenario().protocol.entry().display_name;
             names.push(format!("{} {protocol} invariants", invariants.len()));
         } else {
             names.extend(invariants);

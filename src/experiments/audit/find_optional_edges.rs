@@ -46,7 +46,7 @@ pub(super) fn optional_edges_to(
             }
             for dependency_index in called_dependencies(caller_service, stream.kind) {
                 let callee = caller_service.dependencies[dependency_index];
-                let is_optional = caller_service.need(dependency_index).optional;
+                let is_optional = caller_service.dependency_spec(dependency_index).optional;
                 if is_optional && reachable_from(callee)[service] {
                     edges.push(Edge { caller, dependency_index });
                 }
@@ -82,7 +82,8 @@ fn reachable_services(layout: &ServiceGraph, from: usize, kind: Kind, follow: Fo
 
         let service = &layout.services[index];
         for dependency_index in called_dependencies(service, kind) {
-            if matches!(follow, Follow::All) || !service.need(dependency_index).optional {
+            if matches!(follow, Follow::All) || !service.dependency_spec(dependency_index).optional
+            {
                 to_visit.push(service.dependencies[dependency_index]);
             }
         }

@@ -32,7 +32,7 @@ impl Edge {
 
     /// Returns the settings of this dependency, such as its timeout.
     pub(super) fn spec_in(self, layout: &ServiceGraph) -> &DependencySpec {
-        layout.services[self.caller].need(self.dependency_index)
+        layout.services[self.caller].dependency_spec(self.dependency_index)
     }
 }
 

@@ -215,7 +215,7 @@ impl Cluster {
             r#"Scenario(title: "{} against {}", protocol: {protocol}, nodes: {},
                 topology: Spread(zones: {:?}), workload: {workload}, {settings}
                 faults: [{}], until: "{END}")"#,
-            self.entry.display_name(),
+            self.entry.display_name,
             class.title(),
             self.nodes(class),
             &ZONES[..self.zones],

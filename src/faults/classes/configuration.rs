@@ -167,7 +167,7 @@ pub(crate) fn plan(
     }
     let observation_time = is_staged.then_some(interval.unwrap_or(WATCHED));
     // With a `guard`, the simulator checks the changed nodes after that time, and may roll back.
-    Plan { steps, guard: observation_time, ..Plan::default() }
+    Plan { steps, bake_time: observation_time, ..Plan::default() }
 }
 
 /// Splits a target into the single nodes that are changed in turn. A target that is resolved at run
@@ -189,7 +189,7 @@ fn primitives(change: Change, node: NodeSelector) -> Vec<FaultPrimitive> {
             vec![drop_link(&node, &NodeSelector::Nodes), drop_link(&NodeSelector::Nodes, &node)]
         }
         Change::NoSync => {
-            let reply_before_fsync = FaultPrimitive::Early { node: node.clone() };
+            let reply_before_fsync = FaultPrimitive::ReplyBeforeFsync { node: node.clone() };
             let setting = Setting::Flush { after: FLUSH_AFTER };
             vec![reply_before_fsync, FaultPrimitive::Setting { node, setting }]
         }

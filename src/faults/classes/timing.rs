@@ -167,7 +167,7 @@ pub(crate) fn plan_disk_fault(node: &Target, disk_fault: DiskFault) -> Plan {
 }
 
 pub(crate) fn plan_reply_before_fsync(node: &Target) -> Plan {
-    plan_on(node, vec![FaultPrimitive::Early { node: node_selector(node) }])
+    plan_on(node, vec![FaultPrimitive::ReplyBeforeFsync { node: node_selector(node) }])
 }
 
 /// Plans a slow node by setting its service time: how long it takes to process each event.

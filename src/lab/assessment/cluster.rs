@@ -69,7 +69,7 @@ impl Cluster {
         let desired = scene.nodes.iter().filter(|node| phase(session, node) != Phase::Standby);
         let running = up_nodes(scene).filter(|node| phase(session, node) == Phase::Running);
         let crashed = scene.nodes.iter().filter(|node| node.is_crashed());
-        let informed = up_nodes(scene).filter(|node| Some(node.status().epoch) == newest_update);
+        let informed = up_nodes(scene).filter(|node| Some(node.status.epoch) == newest_update);
         Cluster {
             leadership,
             desired: desired.count(),
@@ -81,8 +81,8 @@ impl Cluster {
                 ProtocolSpec::PhiAccrual(_) | ProtocolSpec::Swim(_)
             ),
             voting: voting(session, scene),
-            leaders: leaders(scene).iter().map(|node| (node.address, *node.status())).collect(),
-            awaits_leader: up_nodes(scene).any(|node| needs_leader(node.status().role)),
+            leaders: leaders(scene).iter().map(|node| (node.address, node.status)).collect(),
+            awaits_leader: up_nodes(scene).any(|node| needs_leader(node.status.role)),
             coordinator: coordinator(scene, leadership),
             backlogs: backlogs(scene),
             newest_update,
@@ -107,9 +107,9 @@ impl Cluster {
 
 /// Lists the nodes that have not crashed and consider themselves leader, highest epoch first.
 pub(crate) fn leaders(scene: &WorldSnapshot) -> Vec<&NodeSnapshot> {
-    let leads = |node: &&NodeSnapshot| node.status().role.is_leading() && !node.is_crashed();
+    let leads = |node: &&NodeSnapshot| node.status.role.is_leading() && !node.is_crashed();
     let mut leaders: Vec<&NodeSnapshot> = scene.nodes.iter().filter(leads).collect();
-    leaders.sort_by_key(|node| Reverse(node.status().epoch));
+    leaders.sort_by_key(|node| Reverse(node.status.epoch));
     leaders
 }
 
@@ -131,7 +131,7 @@ fn coordinator(scene: &WorldSnapshot, leadership: Leadership) -> Option<Address>
     if leadership != Leadership::Fixed {
         return None;
     }
-    let node = scene.nodes.iter().find(|node| node.status().role == Role::Coordinator)?;
+    let node = scene.nodes.iter().find(|node| node.status.role == Role::Coordinator)?;
     Some(node.address)
 }
 
@@ -150,7 +150,7 @@ fn newest_update(session: &Session, scene: &WorldSnapshot) -> Option<u64> {
         return None;
     }
     let alive = scene.nodes.iter().filter(|node| !node.is_crashed());
-    alive.map(|node| node.status().epoch).max()
+    alive.map(|node| node.status.epoch).max()
 }
 
 fn voting(session: &Session, scene: &WorldSnapshot) -> Option<Voting> {

@@ -321,7 +321,7 @@ fn client(graph: &ServiceGraph, source: &ResolvedService) -> Users {
 
     let mut services = Vec::new();
     for (index, &callee) in source.dependencies.iter().enumerate() {
-        services.push(called_service(source.need(index), &graph.services[callee]));
+        services.push(called_service(source.dependency_spec(index), &graph.services[callee]));
     }
 
     let mut request_mix = Vec::new();

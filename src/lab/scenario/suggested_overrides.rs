@@ -79,7 +79,7 @@ pub(crate) fn useful_timeouts(scenario: &Scenario, faulty: &[Address]) -> Vec<St
                 continue;
             }
             let useful = useful_timeout(&graph, callee_index, round_trip);
-            if useful.0 < caller.need(dependency_index).timeout.0 / 10 {
+            if useful.0 < caller.dependency_spec(dependency_index).timeout.0 / 10 {
                 settings.push(format!("{}.{}.timeout = {useful}", caller.name, callee.name));
             }
         }
@@ -167,7 +167,7 @@ fn protocol_overrides(protocol: &ProtocolSpec) -> Vec<String> {
             spec.acceptable_pause.max(Span::millis(250)),
             &[400],
         ),
-        ProtocolSpec::QuorumStore(_) | ProtocolSpec::Mesh(_) => Vec::new(),
+        _ => Vec::new(),
     }
 }
 
@@ -178,7 +178,7 @@ fn graph_overrides(graph: &ServiceGraph, faulty: &[Address]) -> Vec<String> {
     let mut settings_with_hops: Vec<(usize, String)> = Vec::new();
     for (index, part) in graph.services.iter().enumerate() {
         for (dependency_index, &callee) in part.dependencies.iter().enumerate() {
-            let dependency = part.need(dependency_index);
+            let dependency = part.dependency_spec(dependency_index);
             for setting in dependency_overrides(part, dependency, &graph.services[callee]) {
                 settings_with_hops.push((hops[callee], setting));
             }

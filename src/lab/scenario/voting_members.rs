@@ -15,7 +15,7 @@ impl Scenario {
         match &self.protocol {
             ProtocolSpec::Raft(spec) if !spec.members.is_empty() => {
                 // A Raft node that is not a voting member has the role `Listener`.
-                let members = nodes.iter().filter(|node| node.status().role != Role::Listener);
+                let members = nodes.iter().filter(|node| node.status.role != Role::Listener);
                 Some(raft::facts::quorum_of(members.map(|node| node.address).collect()))
             }
             protocol => protocol.quorum_with(self.nodes, switches),

@@ -30,7 +30,7 @@ impl Scenario {
         if self.is_service_graph() {
             return self.title.clone();
         }
-        let protocol = self.protocol.entry().display_name();
+        let protocol = self.protocol.entry().display_name;
         match self.nodes {
             1 => format!("{protocol} with one node"),
             nodes => format!("{protocol} with {nodes} nodes"),

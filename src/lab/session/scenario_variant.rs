@@ -199,7 +199,7 @@ impl Change {
             Change::Spread => describe_largest_zone(scenario, "one zone"),
             Change::Nodes(_) => format!("only {} nodes", scenario.nodes),
             Change::Setting(text) => overrides::before(scenario, text),
-            Change::Algorithm(_) => scenario.protocol.entry().display_name().to_owned(),
+            Change::Algorithm(_) => scenario.protocol.entry().display_name.to_owned(),
         }
     }
 

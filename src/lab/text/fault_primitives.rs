@@ -73,7 +73,7 @@ pub(super) fn effect(primitive: &FaultPrimitive) -> String {
         FaultPrimitive::Burst { calls, .. } => {
             format!("sends {} at once", english::count(*calls, "request"))
         }
-        FaultPrimitive::Early { node } => {
+        FaultPrimitive::ReplyBeforeFsync { node } => {
             format!("makes {} acknowledge before fsync", describe_targets(node))
         }
         FaultPrimitive::Lie { node, lie } => byzantine_behaviour(node, lie),

@@ -40,7 +40,7 @@ impl<'a> Edge<'a> {
     /// Returns the reason for a kind of call failure, as a clause that completes "calls from a to b
     /// fail, because".
     pub fn why_calls_fail(self, why: CallFailure) -> String {
-        let policy = self.caller.need(self.dependency_index);
+        let policy = self.caller.dependency_spec(self.dependency_index);
         let caller = &self.caller.name;
         let callee = &self.callee.name;
         let is_breaker_shared = self.callee.spec.replicas > 1
@@ -90,7 +90,7 @@ impl<'a> Edge<'a> {
     /// Says for how long a request keeps its connection to the callee, if it does so beyond the
     /// call. The text begins with the full stop of the sentence before it.
     fn held_connections(self) -> Option<String> {
-        if !self.caller.need(self.dependency_index).hold_connection {
+        if !self.caller.dependency_spec(self.dependency_index).hold_connection {
             return None;
         }
 
@@ -127,7 +127,7 @@ impl<'a> Edge<'a> {
     pub fn describe_fallback(self, has_fallback: bool) -> String {
         let caller = &self.caller.name;
         let callee = &self.callee.name;
-        match &self.caller.need(self.dependency_index).fallback {
+        match &self.caller.dependency_spec(self.dependency_index).fallback {
             Some(fallback) if has_fallback => {
                 format!("{caller} falls back from {callee} to {fallback}")
             }
@@ -148,7 +148,7 @@ impl<'a> Edge<'a> {
             return Some(self.describe_slow_callee(timeout));
         }
 
-        let policy = self.caller.need(self.dependency_index);
+        let policy = self.caller.dependency_spec(self.dependency_index);
         let has_retries = policy.attempts > 1;
         // If the deadline is no longer than one attempt's timeout, the retries can never happen.
         if has_retries && self.time_allowed(DEADLINE_HOPS_MAX)? <= policy.timeout {
@@ -175,14 +175,14 @@ impl<'a> Edge<'a> {
 
     /// Returns whether a deadline always passes before an attempt's own timeout does.
     pub fn is_cut_short(self) -> bool {
-        let timeout = self.caller.need(self.dependency_index).timeout;
+        let timeout = self.caller.dependency_spec(self.dependency_index).timeout;
         self.time_allowed(DEADLINE_HOPS_MAX).is_some_and(|allowed| allowed < timeout)
     }
 
     /// Returns the most time that a call can have for all its attempts, if a deadline limits that.
     /// Searches `hops` services upstream for deadlines.
     fn time_allowed(self, hops: usize) -> Option<Span> {
-        let deadline = self.caller.need(self.dependency_index).deadline;
+        let deadline = self.caller.dependency_spec(self.dependency_index).deadline;
         [deadline, self.time_inherited(hops)].into_iter().flatten().min()
     }
 
@@ -202,7 +202,7 @@ impl<'a> Edge<'a> {
                 }
                 let incoming =
                     Edge { caller: upstream, callee: self.caller, dependency_index, ..self };
-                let timeout = upstream.need(dependency_index).timeout;
+                let timeout = upstream.dependency_spec(dependency_index).timeout;
                 let allowed = incoming.time_allowed(hops - 1)?.min(timeout);
                 longest = longest.max(Some(allowed));
             }
@@ -214,7 +214,7 @@ impl<'a> Edge<'a> {
     /// times out. `outer` is that request's timeout, and `inner` is the timeout of the call to the
     /// callee.
     pub fn explain_waiting(self, outer: Span, inner: Span) -> Option<String> {
-        let policy = self.caller.need(self.dependency_index);
+        let policy = self.caller.dependency_spec(self.dependency_index);
         let callee = &self.callee.name;
         // `times` is the mean number of calls per request. Take its whole part.
         let (calls, _) = policy.per_request.split();

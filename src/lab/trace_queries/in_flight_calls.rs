@@ -297,7 +297,7 @@ impl OpenCalls {
 
 /// Returns how long `service` waits for a call to its dependency with the index `dependency`.
 fn call_timeout(service: &ResolvedService, dependency: usize) -> Span {
-    let settings = service.need(dependency);
+    let settings = service.dependency_spec(dependency);
     let timeout = match &service.spec.message_queue {
         Some(queue) => queue.visibility_timeout,
         None => settings.timeout,

@@ -96,7 +96,7 @@ impl Flow {
             for (dependency, &callee) in service.dependencies.iter().enumerate() {
                 let timeout = match &service.spec.message_queue {
                     Some(queue) => queue.visibility_timeout,
-                    None => service.need(dependency).timeout,
+                    None => service.dependency_spec(dependency).timeout,
                 };
                 calls.insert((caller, callee), meter.edge((caller, callee), now, timeout));
             }

@@ -24,13 +24,13 @@ impl NodeRole {
             return None;
         }
         let node = scene.nodes.get(address.index())?;
-        let NodeStatus { role, epoch, .. } = *node.status();
+        let NodeStatus { role, epoch, .. } = node.status;
 
         let has_protocol_name = terms.roles.iter().any(|(named, _)| *named == role);
         let is_plain_peer = matches!(role, Role::Member | Role::Listener) && !has_protocol_name;
         let has_epoch = !node.is_crashed() && !terms.epoch.is_empty();
         Some(NodeRole {
-            process_state: node.process_state(),
+            process_state: node.process_state,
             role,
             role_name: if is_plain_peer { "" } else { terms.role(role) },
             epoch: has_epoch.then_some((terms.epoch, epoch)),
@@ -41,7 +41,7 @@ impl NodeRole {
 
 /// Returns whether any node considers itself leader in an epoch later than `epoch`.
 fn has_leader_after(scene: &WorldSnapshot, epoch: u64) -> bool {
-    let mut statuses = scene.nodes.iter().map(|node| *node.status());
+    let mut statuses = scene.nodes.iter().map(|node| node.status);
     statuses.any(|status| status.role.is_leader_or_primary() && status.epoch > epoch)
 }
 

@@ -121,7 +121,7 @@ const fn of_protocol(protocol: &ProtocolSpec) -> &'static [PathAndTitle] {
         ProtocolSpec::PhiAccrual(_) => {
             &[("threshold", "phi threshold"), HEARTBEAT, ("acceptable_pause", "acceptable pause")]
         }
-        ProtocolSpec::Mesh(_) => &[],
+        _ => &[],
     }
 }
 

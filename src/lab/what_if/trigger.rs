@@ -11,7 +11,7 @@ use crate::faults::{FaultSpec, Target};
 use crate::lab::assessment::FaultEffect;
 use crate::lab::{FaultStatus, RunCommand, Session};
 use crate::sim::script::Sentence;
-use crate::sim::{Address, FaultId, NodeSnapshot, ProcessState, Span};
+use crate::sim::{Address, FaultId, ProcessState, Span};
 
 /// How long a copy runs, in simulated time and in steps.
 const PERIOD: Span = Span::secs(5);
@@ -133,8 +133,7 @@ fn try_manually(run: &mut Session, command: &Sentence) -> bool {
 
 /// Crashes and restarts a node or, if it is already down, heals the faults that crashed it.
 fn try_restart(run: &mut Session, node: Address) -> bool {
-    let Some(state) = run.snapshot().nodes.get(node.index()).map(NodeSnapshot::process_state)
-    else {
+    let Some(state) = run.snapshot().nodes.get(node.index()).map(|node| node.process_state) else {
         return false;
     };
     if state != ProcessState::Down {

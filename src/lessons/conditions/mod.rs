@@ -180,10 +180,8 @@ impl<'a> PredicateContext<'a> {
     fn is_leader(&self, address: Address) -> bool {
         let nodes = self.session.snapshot().nodes;
         let leaders =
-            nodes.iter().filter(|node| !node.is_crashed() && node.status().role == Role::Leader);
-        leaders
-            .max_by_key(|node| node.status().epoch)
-            .is_some_and(|leader| leader.address == address)
+            nodes.iter().filter(|node| !node.is_crashed() && node.status.role == Role::Leader);
+        leaders.max_by_key(|node| node.status.epoch).is_some_and(|leader| leader.address == address)
     }
 
     fn match_from_record(&self, record: &Record) -> Match {
@@ -552,7 +550,7 @@ fn match_process_state(
     let nodes = context.session.snapshot().nodes;
     let address = nodes
         .iter()
-        .filter(|node| node.process_state() == state)
+        .filter(|node| node.process_state == state)
         .map(|node| node.address)
         .find(|address| context.matches_node(selector, Some(*address)))?;
 

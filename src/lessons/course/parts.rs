@@ -185,7 +185,7 @@ impl<'a> Reader<'a> {
     }
 
     pub fn state(&self, who: Address) -> ProcessState {
-        if who.is_node() { self.world.nodes[who.index()].process_state() } else { ProcessState::Up }
+        if who.is_node() { self.world.nodes[who.index()].process_state } else { ProcessState::Up }
     }
 
     /// Returns whether the links between two nodes are cut in both directions.
@@ -308,7 +308,7 @@ impl<'a> Reader<'a> {
 
     /// Reads the vote on a node's disk, unless it is from an earlier term.
     fn current_vote(&self, node: Address) -> Option<Line> {
-        let current_term = self.world.nodes[node.index()].status().epoch;
+        let current_term = self.world.nodes[node.index()].status.epoch;
         let text = match self.storage_with_disk(node)?.vote {
             Some((candidate, term)) if term >= current_term => candidate.to_string(),
             _ => "nobody".to_owned(),
@@ -358,14 +358,11 @@ impl<'a> Reader<'a> {
         let words = &self.session.scenario().protocol.entry().terminology;
         let mut line = match part {
             Part::Role => {
-                Line::new("role", "", Cell::plain(words.role(status.status().role)), ROLE_WIDTH)
+                Line::new("role", "", Cell::plain(words.role(status.status.role)), ROLE_WIDTH)
             }
-            Part::Term => Line::new(
-                "term",
-                words.epoch,
-                Cell::plain(status.status().epoch),
-                SMALL_NUMBER_WIDTH,
-            ),
+            Part::Term => {
+                Line::new("term", words.epoch, Cell::plain(status.status.epoch), SMALL_NUMBER_WIDTH)
+            }
             Part::Log => self.log(node)?,
             Part::Memory => labelled("memory", self.memory(node)?, WORD_WIDTH),
             Part::Queue => labelled("queue", status.inbox, NUMBER_WIDTH),
@@ -451,11 +448,11 @@ impl<'a> Reader<'a> {
     /// Lists the nodes that act as leader and have not crashed.
     fn leaders(&self) -> impl Iterator<Item = &NodeSnapshot> {
         let nodes = self.world.nodes.iter();
-        nodes.filter(|node| !node.is_crashed() && node.status().role.is_leader_or_primary())
+        nodes.filter(|node| !node.is_crashed() && node.status.role.is_leader_or_primary())
     }
 
     fn newest_leader(&self) -> Option<&NodeSnapshot> {
-        self.leaders().max_by_key(|leader| leader.status().epoch)
+        self.leaders().max_by_key(|leader| leader.status.epoch)
     }
 
     fn total(&self, series: Series) -> Line {

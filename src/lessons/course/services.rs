@@ -136,7 +136,7 @@ impl Graph<'_> {
     /// Returns the state of these instances, if they are all in the same one.
     fn common_state(&self, addresses: &[Address]) -> Option<ProcessState> {
         let nodes = addresses.iter().filter(|member| member.is_node());
-        let mut states = nodes.map(|node| self.world.nodes[node.index()].process_state());
+        let mut states = nodes.map(|node| self.world.nodes[node.index()].process_state);
         let first = states.next()?;
         states.all(|state| state == first).then_some(first)
     }

@@ -43,7 +43,7 @@ pub(super) fn actor(
     }
 
     let entry = protocols().find(|entry| entry.name == protocol)?;
-    Some(Actor { name: entry.display_name().to_owned(), ..Actor::new(protocol, lines) })
+    Some(Actor { name: entry.display_name.to_owned(), ..Actor::new(protocol, lines) })
 }
 
 /// Makes the cell with a protocol's verdict against one failure class.

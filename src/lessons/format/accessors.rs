@@ -157,9 +157,9 @@ impl ExerciseStep {
     pub fn question(&self) -> Option<QuestionRef<'_>> {
         match self {
             ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
-                Some(question.asked())
+                Some(question.to_ref())
             }
-            ExerciseStep::Compare(compare) => compare.asked(),
+            ExerciseStep::Compare(compare) => compare.question_ref(),
             _ => None,
         }
     }
@@ -168,7 +168,7 @@ impl ExerciseStep {
 impl Question {
     /// Returns this question as a `QuestionRef`, the view shared by all kinds of exercise step that
     /// ask a question.
-    pub fn asked(&self) -> QuestionRef<'_> {
+    pub fn to_ref(&self) -> QuestionRef<'_> {
         QuestionRef {
             name: &self.name,
             question: &self.question,
@@ -181,7 +181,7 @@ impl Question {
 
 impl Compare {
     /// Returns the question that this step asks about its side-by-side runs, if it has one.
-    pub fn asked(&self) -> Option<QuestionRef<'_>> {
+    pub fn question_ref(&self) -> Option<QuestionRef<'_>> {
         Some(QuestionRef {
             name: &self.name,
             question: self.question.as_deref()?,

@@ -102,7 +102,7 @@ impl Facts {
         self.members.extend((1..=snapshot.monitors).map(Address::Monitor));
 
         for node in &snapshot.nodes {
-            let status = node.status();
+            let status = node.status;
             self.members.insert(node.address);
             self.epochs.insert(status.epoch);
             if status.role.is_leading() {

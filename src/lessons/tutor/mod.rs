@@ -244,7 +244,7 @@ impl Tutor {
     /// If the current step reveals the outcome of an earlier prediction, returns that question.
     pub(super) fn revealed_prediction(&self) -> Option<QuestionRef<'_>> {
         let ExerciseStep::Explain(explain) = self.current_step() else { return None };
-        self.exercise.question(explain.compares.as_deref()?).map(Question::asked)
+        self.exercise.question(explain.compares.as_deref()?).map(Question::to_ref)
     }
 
     /// Returns the snapshot of the run at the start of the current step.

@@ -22,7 +22,7 @@ impl<'a> Validator<'a> {
     pub(super) fn check_predict_step(&mut self, question: &'a Question, path: &[Step]) {
         self.check_question_run(question.scene.as_ref(), path);
         self.check_probes(&question.probes, path);
-        self.check_question_outline(question.asked(), path);
+        self.check_question_outline(question.to_ref(), path);
         for (index, option) in question.options.iter().enumerate() {
             let path = item_path(path, "options", index);
             self.check_option(option, &path);
@@ -38,7 +38,7 @@ impl<'a> Validator<'a> {
     pub(super) fn check_quiz_step(&mut self, question: &Question, path: &[Step]) {
         self.check_question_run(question.scene.as_ref(), path);
         self.check_probes(&question.probes, path);
-        self.check_question_with_feedback(question.asked(), path);
+        self.check_question_with_feedback(question.to_ref(), path);
     }
 
     /// Validates a question whose feedback is shown in its own step.

@@ -45,7 +45,7 @@ impl Validator<'_> {
 
         self.scope.all_events.insert(compare.name.clone());
         self.check_text(&compare.text, path, "text");
-        if let Some(question) = compare.asked() {
+        if let Some(question) = compare.question_ref() {
             self.check_question_with_feedback(question, path);
         } else if !compare.options.is_empty() {
             self.report(path, "options", "there are options but no question", "a `question`");

@@ -122,7 +122,7 @@ fn makes_disk_unreliable(event: &EventKind) -> bool {
             **primitive,
             FaultPrimitive::Disk { durability: CrashDurability::Wiped, .. }
                 | FaultPrimitive::Setting { setting: Setting::Flush { .. }, .. }
-                | FaultPrimitive::Early { .. }
+                | FaultPrimitive::ReplyBeforeFsync { .. }
         ),
         EventKind::Switched { switch: FSYNC, on: false } => true,
         _ => false,

@@ -184,7 +184,8 @@ pub struct LogTracker {
 
 impl LogTracker {
     /// Returns the length of the contiguous decided prefix, which is also its last slot.
-    pub(crate) fn len(&self) -> u64 {
+    #[expect(clippy::len_without_is_empty, reason = "callers only count the slots")]
+    pub fn len(&self) -> u64 {
         self.decided_prefix.len() as u64
     }
 

@@ -136,6 +136,7 @@ impl Default for GeneralsSpec {
 /// checked properties.
 pub static ENTRY: Entry = Entry {
     name: "generals",
+    display_name: "Byzantine generals",
     aliases: &["byzantine-generals", "om"],
     title: "agreement on a commander's order despite Byzantine generals",
     tolerates: "m traitors among at least 3m + 1 generals; any number with signed orders",
@@ -145,6 +146,11 @@ pub static ENTRY: Entry = Entry {
              generals may agree on an order that no client requested",
     introduction: "The commander sends an order and the lieutenants relay it to each other. All loyal \
                lieutenants should then obey the same order.",
+    how_it_works: "A commander sends an order to its lieutenants, and any general may be a \
+                   traitor (Byzantine). For m rounds the lieutenants relay what they \
+                   received, and then each takes the majority value. With unsigned messages, \
+                   tolerating m traitors takes 3m + 1 generals; with signed messages, relayed \
+                   orders cannot be forged and any number is tolerated.",
     terminology: Terminology {
         length: "orders",
         decided: "obeyed",
@@ -171,6 +177,7 @@ pub static ENTRY: Entry = Entry {
         "progress",
     ],
     messages: &[&ORDER, &REPORT, &SIGNED_ORDER, &SIGNED_REPORT],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::Generals(GeneralsSpec::default()),
 };
 

@@ -74,7 +74,6 @@ impl Characteristics {
             ..Characteristics::default()
         };
         match spec {
-            ProtocolSpec::Raft(_) | ProtocolSpec::MultiPaxos(_) | ProtocolSpec::Mesh(_) => common,
             ProtocolSpec::Paxos(_) => Characteristics { is_leaderless: true, ..common },
             ProtocolSpec::Pbft(_) | ProtocolSpec::HotStuff(_) | ProtocolSpec::Tendermint(_) => {
                 Characteristics { has_views: true, ..common }
@@ -106,6 +105,7 @@ impl Characteristics {
                 let on_silence = is_phi.then_some(TimeoutReaction::Phi);
                 Characteristics { on_silence, detects_failures: true, ..common }
             }
+            _ => common,
         }
     }
 }

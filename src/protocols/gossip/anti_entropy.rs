@@ -129,7 +129,7 @@ impl Step<'_> {
 
             // If this node has deleted the key and the peer still has an older value, remember the
             // peer. The trace then shows that the tombstone kept the value from returning.
-            let checksums_differ = remote.checksum() != local.checksum();
+            let checksums_differ = remote.checksum != local.checksum;
             if checksums_differ && self.blocks_resurrection(item, key, remote.version) {
                 self.stale_sender = Some(from);
             }

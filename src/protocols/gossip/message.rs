@@ -87,11 +87,7 @@ pub struct DigestEntry {
     pub checksum: u32,
 }
 
-impl DigestEntry {
-    pub(super) const fn checksum(self) -> u32 {
-        self.checksum
-    }
-}
+impl DigestEntry {}
 
 /// A receiver's feedback on one rumour: whether it already knew the update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

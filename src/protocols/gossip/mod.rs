@@ -94,7 +94,7 @@ pub use message::{
 use serde::{Deserialize, Serialize};
 pub use state::{ActiveRumour, Delta, Item, Stable, State};
 
-use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
+use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 use crate::sim::{
     Address, ByzantineSigner, Event, Flip, MessageSummary, NodeStatus, Outbox, Protocol,
     ProtocolEvent, Report, Role, Span, Terminology, TimerKind,
@@ -228,8 +228,9 @@ impl GossipSpec {
 }
 
 /// The gossip protocol's name, description and defaults, as listed in `PROTOCOLS`.
-pub static ENTRY: Listed = Listed {
+pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "gossip",
+    display_name: "gossip",
     aliases: &["epidemic", "anti-entropy"],
     title: "eventually consistent replication by rumour mongering and anti-entropy",
     tolerates: "crashes, omissions, delays and temporary partitions: with anti-entropy, every \
@@ -239,6 +240,10 @@ pub static ENTRY: Listed = Listed {
              items are resurrected",
     introduction: "A client writes to any node. Nodes forward new updates to random peers until every \
                node has them.",
+    how_it_works: "Any node accepts a write and spreads it to random peers as a rumour, until \
+                   enough of them turn out to have it already. In the background, pairs of \
+                   nodes compare their stores (anti-entropy) to deliver the updates that \
+                   rumours missed. The newest version wins, and deletes spread as tombstones.",
     terminology: Terminology::NONE,
     source: "Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart and Terry, \
              PODC 1987",
@@ -257,6 +262,7 @@ pub static ENTRY: Listed = Listed {
         "eventual delivery",
     ],
     messages: &[&RUMOURS, &ASK, &FEEDBACK, &COMPARE, &UPDATES],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::Gossip(GossipSpec::default()),
 };
 

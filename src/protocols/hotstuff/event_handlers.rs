@@ -3,9 +3,9 @@
 //! The handlers are in `phases.rs` (voting), `pacemaker.rs` (timeouts), `view_entry.rs` and
 //! `catch_up.rs`.
 //!
-//! `state.chain` holds the decided blocks, and `state.tree` the undecided ones. `state.promise` is
-//! the voting state that survives a crash. A *certificate* is a quorum's votes for one block in one
-//! phase, and the *pool* holds the requests that wait to be proposed.
+//! `state.chain` holds the decided blocks, and `state.tree` the undecided ones.
+//! `state.voting_state` is the voting state that survives a crash. A *certificate* is a quorum's
+//! votes for one block in one phase, and the *pool* holds the requests that wait to be proposed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Internal invariants of a correct replica, which tests check after each step.
 //!
-//! `state.chain` holds the decided blocks, and `state.tree` the undecided ones. `state.promise` is
-//! the voting state that survives a crash.
+//! `state.chain` holds the decided blocks, and `state.tree` the undecided ones.
+//! `state.voting_state` is the voting state that survives a crash.
 
 use super::HotStuff;
 use super::message::Phase;

@@ -128,6 +128,7 @@ impl HotStuffSpec {
 /// Catalogue entry for `HotStuff`: its description, fault tolerance and checked properties.
 pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "hotstuff",
+    display_name: "HotStuff",
     aliases: &[],
     title: "leader-based BFT consensus on a chain of blocks, with linear message cost",
     tolerates: "fewer than a third of replicas Byzantine, crashed or amnesiac; loss, delays and \
@@ -136,6 +137,11 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
              a third or more are silent, the chain halts",
     introduction: "In each view a leader proposes a block and collects a quorum of votes in three \
                phases, which commits it.",
+    how_it_works: "In each view a leader proposes a block and collects votes in three phases: \
+                   prepare, pre-commit and commit. It combines each quorum of votes into a \
+                   certificate and broadcasts that, so the number of messages grows linearly \
+                   with the number of replicas. If a view times out, replicas move to the \
+                   next leader and send it their highest certificate.",
     terminology: Terminology {
         epoch: "view",
         length: "log",
@@ -175,6 +181,7 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
         &DECIDED,
         &GARBLED,
     ],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::HotStuff(HotStuffSpec::default()),
 };
 

@@ -34,8 +34,8 @@ impl Step<'_> {
     /// Arms the view timer if requests or blocks are waiting to be decided, and disarms it
     /// otherwise.
     pub(super) fn update_view_timer(&mut self) {
-        let is_needed = self.state.has_work() && !self.state.has_timed_out();
-        let is_armed = self.state.is_view_timer_armed();
+        let is_needed = self.state.has_work() && !self.state.has_sent_timeout;
+        let is_armed = self.state.is_view_timer_armed;
         if is_needed && !is_armed {
             let timeout = self.view_timeout();
             self.out.arm(Timer::View, timeout..=timeout);
@@ -43,7 +43,7 @@ impl Step<'_> {
         } else if !is_needed && is_armed {
             self.out.disarm(Timer::View);
             // After a timeout vote, the retry timer keeps running to resend it.
-            if !self.state.has_timed_out() {
+            if !self.state.has_sent_timeout {
                 self.out.disarm(Timer::Retry);
             }
         }
@@ -103,7 +103,7 @@ impl Step<'_> {
     /// Retransmits the replica's last messages for the current view in case they were lost. The
     /// paper assumes reliable links, so it has no such step.
     pub(super) fn retransmit(&mut self) {
-        if self.state.has_timed_out() {
+        if self.state.has_sent_timeout {
             return self.send_timeout_vote();
         }
         self.arm_retry();
@@ -147,7 +147,7 @@ impl Step<'_> {
         }
 
         let signer = vote.signer().node().unwrap_or_default();
-        let stored = self.state.timeout_votes().get(&signer);
+        let stored = self.state.timeout_votes.get(&signer);
         if stored.is_some_and(|stored| stored.value().view >= view) {
             return self.out.ignore(Reason::Known);
         }
@@ -163,7 +163,7 @@ impl Step<'_> {
             if timed_out_view > self.state.view {
                 self.enter_view(timed_out_view, None);
             }
-            if !self.state.has_timed_out() {
+            if !self.state.has_sent_timeout {
                 return self.send_timeout_vote();
             }
         }
@@ -176,7 +176,7 @@ impl Step<'_> {
     /// into that view. It then times out at once, because its vote also counts for the sender's.
     fn on_past_timeout_vote(&mut self) {
         let can_prove_view = self.state.entry.is_some();
-        if can_prove_view || self.state.has_timed_out() {
+        if can_prove_view || self.state.has_sent_timeout {
             return self.out.ignore(Reason::Known);
         }
         self.send_timeout_vote();
@@ -186,7 +186,7 @@ impl Step<'_> {
     /// least one of them is honest, so this replica can safely time out in `v` as well.
     fn highest_timed_out_view(&self) -> Option<u64> {
         let mut views: Vec<u64> =
-            self.state.timeout_votes().values().map(|vote| vote.value().view).collect();
+            self.state.timeout_votes.values().map(|vote| vote.value().view).collect();
         views.sort_unstable_by(|a, b| b.cmp(a));
         views.get(usize::from(self.weak_quorum()) - 1).copied()
     }
@@ -194,7 +194,7 @@ impl Step<'_> {
     /// Iterates over the timeout votes that count for `view`. A replica that has timed out in a
     /// later view has left this one too.
     fn timeout_votes_for(&self, view: u64) -> impl Iterator<Item = &Signed<TimeoutVote>> {
-        self.state.timeout_votes().values().filter(move |vote| vote.value().view >= view)
+        self.state.timeout_votes.values().filter(move |vote| vote.value().view >= view)
     }
 
     /// Advances to the next view if `n - f` replicas have sent timeout votes for this one.

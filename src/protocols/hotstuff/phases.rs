@@ -1,8 +1,9 @@
 //! The leader and replica rules for each phase of a view (algorithm 2).
 //!
 //! `high` is the paper's `highQC`: the prepare certificate with the highest view, or `None` before
-//! any block has been prepared. `state.promise` is the voting state that survives a crash. Calls of
-//! `out.react`, `out.ignore`, `out.count` and `out.decide` only tell the UI what the replica did.
+//! any block has been prepared. `state.voting_state` is the voting state that survives a crash.
+//! Calls of `out.react`, `out.ignore`, `out.count` and `out.decide` only tell the UI what the
+//! replica did.
 //!
 //! In a view, the leader collects `NewView` messages (`on_new_view`) and broadcasts a block
 //! (`propose`). Replicas vote for it (`on_prepare`). Three times, the leader then combines `n - f`

@@ -43,7 +43,7 @@ impl VotingState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// The voting state.
-    pub promise: VotingState,
+    pub voting_state: VotingState,
     /// The undecided blocks that the replica holds, in no particular order.
     pub branch: Branch,
     /// The decided blocks, starting at height 1.
@@ -77,7 +77,7 @@ impl Delta {
     pub fn persist(&self, stable: &mut Stable) {
         match self {
             Delta::Promise(promise, branch) => {
-                stable.promise = promise.clone();
+                stable.voting_state = promise.clone();
                 stable.branch = Arc::clone(branch);
             }
             Delta::Decided(decided) => {
@@ -190,12 +190,14 @@ impl State {
     /// certificate is corrupt, so it and all later blocks must be fetched again. Returns one log
     /// entry per recovered request, and whether corruption was found.
     pub fn restore(&mut self, disk: &Stable) -> (Vec<Slot>, bool) {
-        self.voting_state = disk.promise.clone();
-        self.view = disk.promise.view.max(1);
+        self.voting_state = disk.voting_state.clone();
+        self.view = disk.voting_state.view.max(1);
         for block in &*disk.branch {
             self.tree.insert(block.id(), Arc::clone(block));
         }
-        for certificate in [&disk.promise.prepared, &disk.promise.locked].into_iter().flatten() {
+        for certificate in
+            [&disk.voting_state.prepared, &disk.voting_state.locked].into_iter().flatten()
+        {
             self.tree.insert(certificate.block.id(), Arc::clone(&certificate.block));
         }
 
@@ -287,26 +289,12 @@ impl State {
         self.waiting.is_some()
     }
 
-    pub(super) const fn is_view_timer_armed(&self) -> bool {
-        self.is_view_timer_armed
-    }
-
     pub(super) const fn set_view_timer_armed(&mut self, is_armed: bool) {
         self.is_view_timer_armed = is_armed;
     }
 
-    /// Returns whether the replica has sent a timeout vote for the current view.
-    pub(super) const fn has_timed_out(&self) -> bool {
-        self.has_sent_timeout
-    }
-
     pub(super) const fn mark_timed_out(&mut self) {
         self.has_sent_timeout = true;
-    }
-
-    /// Returns each replica's timeout vote with the highest view number.
-    pub(super) const fn timeout_votes(&self) -> &BTreeMap<u16, Signed<TimeoutVote>> {
-        &self.timeout_votes
     }
 
     pub(super) fn store_timeout_vote(&mut self, signer: u16, vote: Signed<TimeoutVote>) {

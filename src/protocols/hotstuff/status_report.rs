@@ -41,13 +41,10 @@ impl HotStuff {
         ];
 
         let needed = quorum(self.nodes);
-        if state.has_timed_out() {
+        if state.has_sent_timeout {
             // A replica that has timed out in a later view has left this one too.
-            let timeouts = state
-                .timeout_votes()
-                .values()
-                .filter(|vote| vote.value().view >= state.view)
-                .count();
+            let timeouts =
+                state.timeout_votes.values().filter(|vote| vote.value().view >= state.view).count();
             lines.push(("timeouts", format!("{timeouts} of {needed} needed")));
         }
         if leader == state.me {

@@ -332,7 +332,7 @@ fn report_counts_timeout_votes_for_later_views() {
     node.time_out(&[1], 7);
     let mut out = node.out();
     node.h.step(&mut node.state, Event::Timeout(Timer::View), &mut out);
-    assert_eq!((node.state.view, node.state.has_timed_out()), (1, true));
+    assert_eq!((node.state.view, node.state.has_sent_timeout), (1, true));
     let rows = node.h.report(&node.state, 0).rows;
     assert!(rows.contains(&("timeouts", "2 of 3 needed".to_owned())), "{rows:?}");
 }

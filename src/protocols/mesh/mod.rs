@@ -70,6 +70,7 @@ use crate::sim::{
 /// The service graph's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "mesh",
+    display_name: "service graph",
     aliases: &["services", "your own system"],
     title: "your own services, with dependencies, pools, queues, retries and health checks",
     // The faults that the system tolerates. `breaks` has those that it does not.
@@ -81,6 +82,11 @@ pub static ENTRY: Entry = Entry {
     introduction: "Users send requests to a service, which calls its dependencies in turn. Each \
                instance reports its health periodically.",
     // What the display calls the generic fields of a node's status.
+    how_it_works: "You describe your own system as services, each with instances, workers, a \
+                   queue and dependencies. Requests flow through the dependency graph, \
+                   subject to connection pools, timeouts, retries, circuit breakers, caches \
+                   and health checks. Inject a fault into one service to see how far it \
+                   cascades.",
     terminology: Terminology { length: "busy", card: "connections", ..Terminology::NONE },
     source: "Little 1961; Erlang 1917; Bronson et al., HotOS 2021",
     nodes: 1..=1_000,
@@ -125,6 +131,7 @@ pub static ENTRY: Entry = Entry {
         &long_outage::UPDATE,
         &long_outage::LOADED,
     ],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::Mesh(example()),
 };
 

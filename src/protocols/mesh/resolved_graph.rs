@@ -116,7 +116,7 @@ impl ResolvedService {
     }
 
     /// Returns the configuration of the dependency at this index.
-    pub fn need(&self, dependency: usize) -> &DependencySpec {
+    pub fn dependency_spec(&self, dependency: usize) -> &DependencySpec {
         self.spec.depends_on.value_at(dependency)
     }
 
@@ -130,11 +130,6 @@ impl ResolvedService {
 
     pub(super) fn dependency_name(&self, dependency: usize) -> &str {
         self.spec.depends_on.name_at(dependency)
-    }
-
-    /// Returns how this service calls the dependency at this index.
-    pub(super) fn dependency_spec(&self, dependency: usize) -> &DependencySpec {
-        self.spec.depends_on.value_at(dependency)
     }
 }
 

@@ -162,6 +162,7 @@ pub struct PbftSpec {
 /// Catalogue entry for PBFT: its description, fault tolerance and checked properties.
 pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "pbft",
+    display_name: "PBFT",
     aliases: &[],
     title: "a replicated log that stays consistent with up to f Byzantine replicas of 3f + 1",
     tolerates: "up to f of 3f + 1 replicas that crash or behave arbitrarily, even in collusion; delays \
@@ -170,6 +171,12 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
              make a client accept a false result; f + 1 silent replicas halt it",
     introduction: "The primary orders each request. Replicas prepare and commit it with quorums of \
                votes, and then execute it.",
+    how_it_works: "The primary of the current view assigns each request a sequence number \
+                   (pre-prepare). The n replicas confirm that order in two all-to-all rounds, \
+                   prepare and commit, each needing a quorum of ⌈(n+f+1)/2⌉, which is \
+                   2f + 1 if n = 3f + 1, and the client waits for f + 1 matching replies. If \
+                   a request times out, a view change replaces the primary and carries \
+                   prepared requests over.",
     terminology: Terminology {
         epoch: "view",
         length: "log",
@@ -209,6 +216,7 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
         &STATE,
         &GARBLED,
     ],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::Pbft(PbftSpec::default()),
 };
 
@@ -359,7 +367,7 @@ impl Protocol for Pbft {
     }
 
     fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
-        let orders = stable.log().values().rev().filter_map(DurableSlot::latest_order);
+        let orders = stable.slots.values().rev().filter_map(DurableSlot::latest_order);
         let values = orders.filter_map(move |order| order.request?.value().1.value_for(key));
         values.chain(stable.checkpoint.store.read(key))
     }

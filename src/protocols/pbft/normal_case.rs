@@ -126,7 +126,7 @@ impl Step<'_> {
         unordered.sort_by_key(|waiting| waiting.arrival);
 
         for waiting in unordered {
-            let last_assigned = self.state.last_assigned().max(self.state.low_watermark());
+            let last_assigned = self.state.last_assigned.max(self.state.low_watermark());
             let seq = last_assigned + 1;
             if seq > self.high_watermark() {
                 return;

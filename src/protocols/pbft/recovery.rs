@@ -25,7 +25,7 @@ impl Step<'_> {
             self.state.set_last_assigned(opening.last_seq());
             self.store_initial_pre_prepares(&new_view, &opening);
         }
-        for (seq, stored) in disk.log() {
+        for (seq, stored) in &disk.slots {
             if self.is_in_window(*seq) {
                 self.restore_slot(*seq, stored);
             }
@@ -100,7 +100,7 @@ impl Step<'_> {
     fn rebuild_checkpoints(&mut self, disk: &Stable) {
         let mut seq = self.state.executed;
         let mut store = self.state.store.clone();
-        while let Some(order) = disk.log().get(&(seq + 1)).and_then(DurableSlot::latest_order) {
+        while let Some(order) = disk.slots.get(&(seq + 1)).and_then(DurableSlot::latest_order) {
             seq += 1;
             if let Some(request) = &order.request {
                 store.apply(&command(request));

@@ -92,12 +92,7 @@ pub struct Stable {
     pub slots: OrdMap<u64, DurableSlot>,
 }
 
-impl Stable {
-    /// Returns the log on disk: the persistent state of each sequence number after the snapshot.
-    pub(super) const fn log(&self) -> &OrdMap<u64, DurableSlot> {
-        &self.slots
-    }
-}
+impl Stable {}
 
 /// A write to persistent state.
 #[derive(Clone, Debug)]
@@ -358,11 +353,6 @@ impl State {
     /// Returns whether the replica has left its view, and the next one has not started yet.
     pub(super) const fn is_changing_view(&self) -> bool {
         !self.active
-    }
-
-    /// Returns the last sequence number that this replica assigned as primary.
-    pub(super) const fn last_assigned(&self) -> u64 {
-        self.last_assigned
     }
 
     pub(super) const fn set_last_assigned(&mut self, seq: u64) {

@@ -158,6 +158,7 @@ impl Default for PhiSpec {
 /// The phi accrual detector's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "phi-accrual",
+    display_name: "phi accrual failure detector",
     aliases: &["phi"],
     title: "an adaptive failure detector that outputs a level of suspicion",
     tolerates: "crashes, jitter, occasional loss, clock offset and drift",
@@ -165,6 +166,10 @@ pub static ENTRY: Entry = Entry {
              during a measurement; a node that sends heartbeats but does no work",
     introduction: "Nodes send heartbeats. An observer converts the time since the last one into a \
                suspicion level, phi, and suspects the node above a threshold.",
+    how_it_works: "Nodes send heartbeats, and an observer records the intervals between their \
+                   arrivals. From that distribution it computes phi, which grows as the \
+                   current silence becomes less likely. It suspects a node once phi exceeds a \
+                   threshold, so the timeout adapts to the network.",
     terminology: Terminology {
         card: "peer",
         roles: &[(Role::Member, "observer"), (Role::Participant, "monitored")],
@@ -188,6 +193,7 @@ pub static ENTRY: Entry = Entry {
         "on time",
     ],
     messages: &[&HEARTBEAT],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::PhiAccrual(PhiSpec::default()),
 };
 

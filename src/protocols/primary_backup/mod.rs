@@ -175,6 +175,7 @@ impl Default for PrimaryBackupSpec {
 /// Primary-backup's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "primary-backup",
+    display_name: "primary-backup",
     aliases: &["primary-copy"],
     title: "a primary that holds a lease takes all writes and replicates them to backups",
     tolerates: "replica crashes and restarts, as long as a majority and the lock server are up; with \
@@ -185,6 +186,11 @@ pub static ENTRY: Entry = Entry {
              clocks",
     introduction: "One node holds a lease and is the primary. It takes each write, and acknowledges it \
                once the backups have it.",
+    how_it_works: "A lock server grants one replica a lease, which makes it the primary for \
+                   an epoch. The primary replicates each write to the backups before it \
+                   responds, and when its lease expires another replica acquires it and \
+                   catches up. The epoch is a fencing token: replicas reject writes from an \
+                   earlier primary.",
     terminology: Terminology {
         epoch: "epoch",
         // Hide the number of writes. It restarts in each epoch, so it would mislead on its own.
@@ -214,6 +220,7 @@ pub static ENTRY: Entry = Entry {
         &ACQUIRE, &RENEW, &GRANTED, &DENIED, &FENCE, &COPY, &UPDATE, &ACK, &CONFIRM, &CONFIRMED,
         &CLOSED,
     ],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::PrimaryBackup(PrimaryBackupSpec::default()),
 };
 

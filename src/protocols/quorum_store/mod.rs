@@ -161,6 +161,7 @@ impl Default for QuorumSpec {
 /// The quorum store's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "quorum-store",
+    display_name: "quorum store",
     aliases: &["quorum", "dynamo"],
     title: "leaderless replication: W of n replicas store a write, R of n serve a read",
     tolerates: "crashes and partitions that leave R and W replicas reachable; with sloppy quorums, any \
@@ -170,6 +171,10 @@ pub static ENTRY: Entry = Entry {
              write that is retried on another node may execute twice",
     introduction: "Any node coordinates a request. W replicas must store a write, R must respond to a \
                read, and the newest version wins.",
+    how_it_works: "There is no leader: any replica can coordinate a request. A write succeeds \
+                   once W of the n replicas have stored it, and a read returns the newest \
+                   version among R replicas. If R + W > n, every read quorum overlaps every \
+                   write quorum, and read repair and anti-entropy update stale replicas.",
     terminology: Terminology {
         length: "writes",
         roles: &[(Role::Member, "replica")],
@@ -192,6 +197,7 @@ pub static ENTRY: Entry = Entry {
         "converges",
     ],
     messages: &[&ASK, &TELL, &PUT, &REPAIR, &KEPT, &DIGEST, &DIFFERENCES],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::QuorumStore(QuorumSpec::default()),
 };
 

@@ -126,7 +126,7 @@ impl Step<'_> {
             return self.out.note(note);
         }
         let write_id = self.save().expect("the ballot has just changed");
-        self.state.deferred_votes().defer(write_id, note);
+        self.state.deferred_events.defer(write_id, note);
         if candidate == self.state.me {
             self.state.own_vote = write_id;
         }

@@ -124,7 +124,7 @@ impl<'a> Step<'a> {
     /// Handles the completion of a disk write. It and all earlier writes are now durable.
     fn on_saved(&mut self, write_id: WriteId) {
         // Emit the trace events of the votes that were waiting for this write.
-        self.state.deferred_votes().emit_durable(write_id, self.out);
+        self.state.deferred_events.emit_durable(write_id, self.out);
         let synced_before = self.state.synced;
         while let Some((_, index)) = self.state.saves.pop_front_if(|(write, _)| *write <= write_id)
         {

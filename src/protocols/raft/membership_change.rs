@@ -240,7 +240,7 @@ impl Step<'_> {
         if self.state.role == Role::Leader && !self.may_campaign() {
             self.become_follower(self.state.term, None);
         }
-        if self.raft.role(self.state) != self.state.reported_role() {
+        if self.raft.role(self.state) != self.state.reported_role {
             self.report_role();
         }
     }

@@ -137,7 +137,7 @@ pub use message::{
 use serde::{Deserialize, Serialize};
 pub use state::{Delta, Peer, Stable, State, WaitingRead};
 
-use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
+use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 use crate::sim::time::SpanRange;
 use crate::sim::{
     Address, ByzantineSigner, Event, Flip, MessageSummary, NodeStatus, Outbox, Protocol,
@@ -222,8 +222,9 @@ const fn is_off(switch: &bool) -> bool {
 
 /// Catalogue entry for Raft. `bears` describes the faults that it tolerates, `ordinary` a run
 /// without faults, and `lies` what a Byzantine node sends. `judged` lists the checked properties.
-pub static ENTRY: Listed = Listed {
+pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "raft",
+    display_name: "Raft",
     aliases: &[],
     title: "a log replicated to a majority, with an elected leader",
     tolerates: "crashes, omissions, delays and partitions, as long as a majority is up and connected",
@@ -231,6 +232,12 @@ pub static ENTRY: Listed = Listed {
              committed entries; partial and asymmetric partitions can prevent a stable leader",
     introduction: "Every node starts as a follower. The first whose election timer expires becomes a \
                candidate and requests votes.",
+    how_it_works: "Nodes elect a leader for a numbered term, and a follower that receives no \
+                   heartbeat within its election timeout starts a new election. The leader \
+                   appends each write to its log, replicates it with AppendEntries, and \
+                   commits it once a majority has stored it. Nodes vote only for a candidate \
+                   whose log is at least as up to date as their own, so every new leader has \
+                   all committed entries.",
     terminology: Terminology {
         epoch: "term",
         length: "log",
@@ -275,6 +282,7 @@ pub static ENTRY: Listed = Listed {
         &APPEND_REPLY,
         &APPEND_REFUSAL,
     ],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::Raft(RaftSpec::default()),
 };
 

@@ -208,11 +208,6 @@ impl State {
         &mut self.peers[usize::from(node) - 1]
     }
 
-    /// Returns the role that was last reported to the trace.
-    pub(super) const fn reported_role(&self) -> Role {
-        self.reported_role
-    }
-
     pub(super) const fn set_reported_role(&mut self, role: Role) {
         self.reported_role = role;
     }
@@ -225,11 +220,6 @@ impl State {
 
     pub(super) const fn set_replicates_to_removed(&mut self, replicates: bool) {
         self.settled = !replicates;
-    }
-
-    /// Returns the events of this node's votes, which are reported once each vote is durable.
-    pub(super) const fn deferred_votes(&mut self) -> &mut DeferredEvents {
-        &mut self.deferred_events
     }
 
     /// Returns the first invariant that this state violates.

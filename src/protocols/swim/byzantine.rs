@@ -55,7 +55,7 @@ pub(super) fn forge(
     // correct member's signature, so it reuses the last one seen from the accused.
     let signature = signer
         .sign(Address::Node(accused), claim.incarnation)
-        .or_else(|| state.member(accused).signature());
+        .or_else(|| state.member(accused).signature);
     // Put the forged update first, in place of any real one about the accused, and stay within the
     // size limit of a message.
     forged.updates.retain(|update| update.of != accused);

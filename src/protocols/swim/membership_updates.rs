@@ -121,7 +121,7 @@ impl Step<'_> {
         match old.claim.health {
             Health::Alive => {}
             Health::Suspect => {
-                self.state.suspects.remove(&(old.expiry_period(), node));
+                self.state.suspects.remove(&(old.suspicion_deadline, node));
             }
             Health::Dead => {
                 self.state.dead.remove(&node);

@@ -82,7 +82,7 @@ use probing::Step;
 use serde::{Deserialize, Serialize};
 pub use state::{Delta, Member, Probe, Stable, State};
 
-use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
+use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 use crate::sim::{
     Address, ByzantineSigner, Event, Flip, MessageSummary, NodeStatus, Outbox, Protocol, Report,
     Span, Terminology, TimerKind,
@@ -168,8 +168,9 @@ impl SwimSpec {
 }
 
 /// SWIM's name, description and defaults, as listed in `PROTOCOLS`.
-pub static ENTRY: Listed = Listed {
+pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "swim",
+    display_name: "SWIM",
     aliases: &["membership"],
     title: "group membership and failure detection by random probes and gossip",
     tolerates: "crashes and lost messages; slow members and bad links, as long as they respond within \
@@ -178,6 +179,11 @@ pub static ENTRY: Listed = Listed {
              Byzantine member can evict any other with a forged incarnation number",
     introduction: "Each node pings a random peer. A peer that responds neither directly nor indirectly \
                is suspected, and then declared dead.",
+    how_it_works: "In each period a member pings one peer, and if no ack arrives it asks \
+                   other members to ping that peer indirectly. A peer that still does not \
+                   respond is suspected, and is declared dead unless it refutes the suspicion \
+                   in time with a higher incarnation number. Membership updates are \
+                   piggybacked on pings and acks.",
     terminology: Terminology { epoch: "incarnation", ..Terminology::NONE },
     source: "Das, Gupta and Motivala, DSN 2002",
     nodes: 1..=1_000,
@@ -188,6 +194,7 @@ pub static ENTRY: Listed = Listed {
     ],
     properties: &["false suspicion", "accuracy", "completeness"],
     messages: &[&PING, &PING_REQUEST, &ACK],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::Swim(SwimSpec::default()),
 };
 

@@ -28,30 +28,14 @@ pub struct Member {
 }
 
 impl Member {
-    /// Returns the member's signature on its incarnation number.
-    pub(super) const fn signature(&self) -> Option<Signed<u64>> {
-        self.signature
-    }
-
-    /// Returns how many times this member's status has been gossiped, or `None` if it is not in the
-    /// gossip queue.
-    pub(super) const fn times_gossiped(&self) -> Option<u16> {
-        self.gossip_count
-    }
-
     /// Sets [`Member::times_gossiped`], and returns the old value.
     pub(super) const fn replace_times_gossiped(&mut self, times: Option<u16>) -> Option<u16> {
         std::mem::replace(&mut self.gossip_count, times)
     }
 
-    /// Returns the period in which the suspicion of this member expires, if it is suspected.
-    pub(super) const fn expiry_period(&self) -> u64 {
-        self.suspicion_deadline
-    }
-
     /// Returns whether this member's status is in the gossip queue.
     pub(super) const fn is_queued_for_gossip(&self) -> bool {
-        self.times_gossiped().is_some()
+        self.gossip_count.is_some()
     }
 }
 
@@ -152,7 +136,7 @@ impl State {
     /// Returns a member's current status as a membership update.
     pub fn as_update(&self, node: u16) -> MembershipUpdate {
         let member = self.member(node);
-        MembershipUpdate { of: node, claim: member.claim, signature: member.signature() }
+        MembershipUpdate { of: node, claim: member.claim, signature: member.signature }
     }
 
     /// Returns whether this member believes `node` to be alive, suspect or dead.
@@ -182,7 +166,7 @@ impl State {
         }
         for (node, member) in &self.members {
             let health = member.claim.health;
-            let expiry_period = member.expiry_period();
+            let expiry_period = member.suspicion_deadline;
             let will_expire =
                 expiry_period > self.period && self.suspects.contains(&(expiry_period, *node));
             if will_expire != (health == Health::Suspect) {
@@ -191,9 +175,7 @@ impl State {
             if self.is_dead(*node) != (health == Health::Dead) {
                 return Some("exactly the dead members are left out of the probes");
             }
-            if member
-                .times_gossiped()
-                .is_some_and(|count| !self.gossip_queue.contains(&(count, *node)))
+            if member.gossip_count.is_some_and(|count| !self.gossip_queue.contains(&(count, *node)))
             {
                 return Some("an update that is still to be gossiped is in the queue");
             }

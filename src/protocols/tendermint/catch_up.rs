@@ -25,7 +25,7 @@ pub const DECISIONS_MAX: u64 = 32;
 impl Step<'_> {
     /// Arms the retransmission timer if it is not running.
     pub(super) fn arm_resend_timer(&mut self) {
-        if !self.state.is_resend_timer_armed() {
+        if !self.state.is_resend_timer_armed {
             self.state.set_resend_timer_armed(true);
             self.out.arm(Timer::Resend, self.config.round_timeout(self.state.round));
         }
@@ -35,10 +35,10 @@ impl Step<'_> {
     pub(super) fn resend(&mut self) {
         self.state.set_resend_timer_armed(false);
         // Keep retransmitting while a round is in progress or blocks are missing.
-        if self.state.has_round_started() || self.is_behind() {
+        if self.state.has_round_started || self.is_behind() {
             self.arm_resend_timer();
         }
-        if self.state.has_round_started() {
+        if self.state.has_round_started {
             for msg in self.messages_sent_in_round() {
                 self.broadcast(&msg);
             }
@@ -105,7 +105,7 @@ impl Step<'_> {
         }
         // Add the prevotes of other rounds that justify the locked block and the block of the valid
         // round.
-        let justifying = self.state.voting_state.justifying_votes().iter().filter(peer_may_lack);
+        let justifying = self.state.voting_state.justifying_prevotes.iter().filter(peer_may_lack);
         votes.extend(justifying.filter(|vote| !is_included(vote.value().round)).copied());
 
         if !proposals.is_empty() || !votes.is_empty() {

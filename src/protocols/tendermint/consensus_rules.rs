@@ -9,7 +9,7 @@
 //! 3. `try_lock`: on a *polka*, a quorum of prevotes for the block, it locks and precommits.
 //! 4. `try_decide`: on a quorum of precommits, it decides the block.
 //!
-//! `state.promise` is the voting state that survives a crash, including the lock.
+//! `state.voting_state` is the voting state that survives a crash, including the lock.
 
 use std::sync::Arc;
 
@@ -104,7 +104,7 @@ impl Step<'_> {
 
     /// Returns whether the current round has started and is in the given step.
     fn is_in_phase(&self, phase: Phase) -> bool {
-        self.state.has_round_started() && self.state.phase == phase
+        self.state.has_round_started && self.state.phase == phase
     }
 
     /// Prevotes the proposal, or nil if it is invalid or conflicts with this validator's lock
@@ -190,7 +190,7 @@ impl Step<'_> {
     /// (`validValue`). If this validator has not yet precommitted, it also locks and precommits the
     /// proposal (algorithm 1, line 36).
     fn try_lock(&mut self) -> bool {
-        let has_prevoted = self.state.has_round_started() && self.state.phase != Phase::Propose;
+        let has_prevoted = self.state.has_round_started && self.state.phase != Phase::Propose;
         if !has_prevoted {
             return false;
         }
@@ -247,7 +247,7 @@ impl Step<'_> {
     /// not the votes agree. The timer limits the wait for the remaining validators' votes
     /// (algorithm 1, lines 34 and 47).
     fn arm_vote_timeouts(&mut self) {
-        if !self.state.has_round_started() {
+        if !self.state.has_round_started {
             return;
         }
         let Some(received) = self.state.rounds.get(self.state.round) else { return };
@@ -336,7 +336,7 @@ impl Step<'_> {
 
         self.resume_stored_round();
         self.process_buffered();
-        if !self.state.has_round_started() {
+        if !self.state.has_round_started {
             self.report_role();
         }
         if !self.state.pool.is_empty() {
@@ -354,7 +354,7 @@ impl Step<'_> {
         let Some(round) = highest_reached(rounds_of_validators, self.weak_quorum()) else {
             return false;
         };
-        if !self.state.has_round_started() || round <= self.state.round {
+        if !self.state.has_round_started || round <= self.state.round {
             return false;
         }
         self.start_round(round);
@@ -405,7 +405,7 @@ impl Step<'_> {
 
     /// Moves to `round` without starting it. `ensure_round_started` does that later.
     fn wait_before_round(&mut self, round: u64) {
-        self.state.begun = false;
+        self.state.has_round_started = false;
         self.state.round = round;
         self.state.phase = Phase::Propose;
     }

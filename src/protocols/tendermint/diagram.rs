@@ -280,7 +280,7 @@ impl<'a> Cluster<'a> {
 
 /// Returns a validator's current height or, until that starts, the one that it decided last.
 fn last_started_height(state: &State) -> u64 {
-    if state.begun { state.height() } else { (state.height() - 1).max(1) }
+    if state.has_round_started { state.height() } else { (state.height() - 1).max(1) }
 }
 
 /// Returns the round that decided `height` or, if it is undecided, the validator's current round.

@@ -5,8 +5,8 @@
 //!
 //! Blocks are decided one *height* at a time, each in one or more *rounds*. The handlers here
 //! validate and store what arrives, and `advance` in `consensus_rules.rs` then acts on it.
-//! `state.promise` is the voting state that survives a crash. `ProtocolEvent::Contained` records in
-//! the trace that a safeguard caught a fault.
+//! `state.voting_state` is the voting state that survives a crash. `ProtocolEvent::Contained`
+//! records in the trace that a safeguard caught a fault.
 
 use super::message::{self, Message, Proposal, Vote, VoteKind};
 use super::received_votes::{Choice, PROPOSALS_MAX};
@@ -255,8 +255,8 @@ impl Step<'_> {
     /// A validator that has lost decided blocks to disk corruption starts no round until it has
     /// them again, because it may already have voted at this height.
     pub fn ensure_round_started(&mut self) {
-        if !self.state.has_round_started() && !self.has_voted_at_later_height() {
-            self.state.begun = true;
+        if !self.state.has_round_started && !self.has_voted_at_later_height() {
+            self.state.has_round_started = true;
             self.arm_resend_timer();
             self.start_round(self.state.round);
         }

@@ -137,5 +137,5 @@ pub(super) fn vote_item(height: u64, block: Option<BlockId>) -> Item {
 /// Returns the validator's round. Between two heights it is in no round.
 fn epoch(moment: &Moment<'_>, node: u16) -> Option<(&'static str, u64)> {
     let state = moment.states::<super::Tendermint>()?.state(node);
-    state.begun.then_some(("round", state.round))
+    state.has_round_started.then_some(("round", state.round))
 }

@@ -1,7 +1,8 @@
 //! Internal invariants of a correct validator, which tests check after each step.
 //!
-//! `state.promise` is the voting state that survives a crash: the validator's latest votes, the
-//! block that it is locked on, and its *valid block*, the last one that it saw a quorum prevote.
+//! `state.voting_state` is the voting state that survives a crash: the validator's latest votes,
+//! the block that it is locked on, and its *valid block*, the last one that it saw a quorum
+//! prevote.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,7 @@ impl Tendermint {
             (locked_round <= state.valid_round(), "the lock is no newer than the valid block"),
             (self.can_prove_valid_block(state), "a quorum's prevotes for the valid block are kept"),
             (
-                !state.has_round_started() || state.is_resend_timer_armed(),
+                !state.has_round_started || state.is_resend_timer_armed,
                 "an undecided height is retransmitted",
             ),
             (step_matches_votes(state), "the step matches the validator's stored votes"),
@@ -30,7 +31,7 @@ impl Tendermint {
     /// Returns whether the voting state has a quorum of prevotes for its `validValue`.
     fn can_prove_valid_block(&self, state: &State) -> bool {
         let Some((round, block)) = &state.voting_state.valid else { return true };
-        let prevotes = state.voting_state.justifying_votes().iter().filter(|signed| {
+        let prevotes = state.voting_state.justifying_prevotes.iter().filter(|signed| {
             let vote = signed.value();
             vote.kind == VoteKind::Prevote && vote.round == *round && vote.block == Some(block.id())
         });
@@ -45,7 +46,7 @@ fn step_matches_votes(state: &State) -> bool {
     let promise = &state.voting_state;
     // The stored votes are for another height, so the validator must not be in a round.
     if promise.height != state.height() {
-        return !state.begun;
+        return !state.has_round_started;
     }
     if promise.round == state.round {
         return state.phase == promise.phase;

@@ -144,6 +144,7 @@ impl TendermintSpec {
 /// Catalogue entry for Tendermint: its description, fault tolerance and checked properties.
 pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "tendermint",
+    display_name: "Tendermint",
     aliases: &["cometbft"],
     title: "BFT consensus on a chain of blocks, with two votes per round",
     tolerates: "fewer than a third of validators Byzantine, crashed or amnesiac; loss, delays and \
@@ -153,6 +154,11 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
              third or more are silent, the chain halts",
     introduction: "At each height a proposer sends a block, and validators vote on it twice. More than \
                two thirds commit it.",
+    how_it_works: "At each height a rotating proposer broadcasts a block, and validators vote \
+                   on it twice: prevote, then precommit. A validator locks on a block that \
+                   has prevotes from more than two thirds, and commits it when more than two \
+                   thirds precommit it. If a round times out, the next proposer tries, and \
+                   the locks prevent a conflicting commit.",
     terminology: Terminology {
         epoch: "height",
         length: "log",
@@ -179,6 +185,7 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
         "progress",
     ],
     messages: &[&PROPOSAL, &PREVOTE, &PRECOMMIT, &STATUS, &KNOWN, &DECISIONS, &TESTIMONY, &GARBLED],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::Tendermint(TendermintSpec::default()),
 };
 
@@ -247,8 +254,8 @@ impl Protocol for Tendermint {
             // of the chain if corruption has destroyed decided blocks, and must then be kept so
             // that the validator does not vote again.
             state.voting_state.height = state.height();
-            if disk.promise.height >= state.height() {
-                state.voting_state = disk.promise.clone();
+            if disk.voting_state.height >= state.height() {
+                state.voting_state = disk.voting_state.clone();
             }
         }
         Step { config: self, state: &mut state, out }.recover();
@@ -274,7 +281,7 @@ impl Protocol for Tendermint {
     }
 
     fn values_on_disk(stable: &Stable, key: u64) -> impl Iterator<Item = u64> {
-        let voted = stable.promise.locked.iter().chain(&stable.promise.valid);
+        let voted = stable.voting_state.locked.iter().chain(&stable.voting_state.valid);
         let decided = stable.chain.iter().rev().map(|commit| &commit.block);
         voted.map(|(_, block)| block).chain(decided).flat_map(move |block| block.values_of(key))
     }

@@ -11,7 +11,7 @@
 //!
 //! Peers send back its own votes of earlier rounds (see `catch_up.rs`).
 //!
-//! The voting state is `state.promise`. Its `justifying_votes` are those of the last two rows.
+//! The voting state is `state.voting_state`. Its `justifying_votes` are those of the last two rows.
 //!
 //! The *valid block* is the last one that the validator saw a quorum prevote.
 
@@ -31,7 +31,7 @@ impl Step<'_> {
         // validators are in it, so they need those precommits to follow.
         if let Some(previous) = previous {
             let precommits = previous.precommits.values().flatten();
-            let votes = promise.justifying_votes().iter().chain(precommits).copied().collect();
+            let votes = promise.justifying_prevotes.iter().chain(precommits).copied().collect();
             promise.set_justifying_votes(votes);
         }
         self.state.own_vote.cast(self.out.save(Delta::Promise(promise)));
@@ -47,7 +47,7 @@ impl Step<'_> {
     pub(super) fn recover(&mut self) {
         self.resume_stored_round();
         // Resuming a round has reported the role already.
-        if !self.state.has_round_started() {
+        if !self.state.has_round_started {
             self.report_role();
         }
         // Arm the resend timer. When it fires, this validator asks its peers for the messages that
@@ -66,7 +66,7 @@ impl Step<'_> {
         }
         self.restore_votes();
 
-        self.state.begun = true;
+        self.state.has_round_started = true;
         self.start_round(self.state.voting_state.round);
         self.state.phase = self.state.voting_state.phase;
         self.arm_resend_timer();

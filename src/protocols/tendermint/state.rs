@@ -74,12 +74,6 @@ pub struct VotingState {
 }
 
 impl VotingState {
-    /// Returns the stored votes that justify the locked block and the valid block. The copy on disk
-    /// also holds the previous round's precommits.
-    pub(super) fn justifying_votes(&self) -> &[Signed<Vote>] {
-        &self.justifying_prevotes
-    }
-
     pub(super) fn set_justifying_votes(&mut self, votes: Arc<[Signed<Vote>]>) {
         self.justifying_prevotes = votes;
     }
@@ -89,7 +83,7 @@ impl VotingState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// Voting state for the current height.
-    pub promise: VotingState,
+    pub voting_state: VotingState,
     /// The decided blocks with their proofs, starting at height 1.
     pub chain: Vector<Arc<Commit>>,
 }
@@ -107,7 +101,7 @@ impl Delta {
     /// Applies the change to `stable`.
     pub fn persist(&self, stable: &mut Stable) {
         match self {
-            Delta::Promise(promise) => stable.promise = promise.clone(),
+            Delta::Promise(promise) => stable.voting_state = promise.clone(),
             Delta::Decided(commit) => {
                 // Discard any stored blocks at or above the new block's height. Such blocks exist
                 // only if they were found to be corrupt after a restart and are now being replaced.
@@ -154,7 +148,7 @@ pub struct State {
     pub phase: Phase,
     /// Whether the current round has started. Round 0 starts once there is a request to propose, or
     /// a proposal or vote for this height has arrived. So does a later round in an idle cluster.
-    pub begun: bool,
+    pub has_round_started: bool,
     /// Proposals and votes received for this height.
     pub rounds: Rounds,
     /// Whether the validator has already acted on a quorum of prevotes (a "polka") for this round's
@@ -177,7 +171,7 @@ pub struct State {
     /// The highest height seen from each validator.
     pub heights: BTreeMap<u16, u64>,
     /// Whether the resend timer is armed.
-    pub resends: bool,
+    pub is_resend_timer_armed: bool,
 
     // Evidence of misbehavior and forks.
     /// Validators that this one has reported for misbehavior.
@@ -198,7 +192,7 @@ impl State {
             voting_state: VotingState { height: 1, ..VotingState::default() },
             round: 0,
             phase: Phase::Propose,
-            begun: false,
+            has_round_started: false,
             rounds: Rounds::default(),
             saw_polka: false,
             waits_prevotes: false,
@@ -207,7 +201,7 @@ impl State {
             early: Vec::new(),
             ahead: BTreeMap::new(),
             heights: BTreeMap::new(),
-            resends: false,
+            is_resend_timer_armed: false,
             accused: BTreeSet::new(),
             fork: None,
         }
@@ -248,17 +242,8 @@ impl State {
         self.chain.last().map_or(BlockId::GENESIS, |decided| decided.commit.block.id())
     }
 
-    /// Returns whether the current round has started, rather than waiting for something to decide.
-    pub(super) const fn has_round_started(&self) -> bool {
-        self.begun
-    }
-
-    pub(super) const fn is_resend_timer_armed(&self) -> bool {
-        self.resends
-    }
-
     pub(super) const fn set_resend_timer_armed(&mut self, is_armed: bool) {
-        self.resends = is_armed;
+        self.is_resend_timer_armed = is_armed;
     }
 
     /// Returns the decision at `height`.

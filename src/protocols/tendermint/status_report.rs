@@ -59,7 +59,7 @@ impl Tendermint {
     }
 
     fn describe_step(&self, state: &State) -> String {
-        if !state.has_round_started() {
+        if !state.has_round_started {
             return "waiting for a request".to_owned();
         }
         let wait = *self.round_timeout(state.round).end();

@@ -128,6 +128,7 @@ impl Default for ThreePhaseCommitSpec {
 /// Three-phase commit's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "three-phase-commit",
+    display_name: "three-phase commit",
     aliases: &["3pc"],
     title: "two-phase commit with a pre-commit round, so that a coordinator crash does not block",
     tolerates: "any crash, including the coordinator's, if message delays are bounded: the surviving \
@@ -136,6 +137,11 @@ pub static ENTRY: Entry = Entry {
              pre-committed: one side commits and the other aborts",
     introduction: "Participants vote, then pre-commit, and only then commit. If the coordinator \
                crashes, the survivors can decide without it.",
+    how_it_works: "After a unanimous yes vote, the coordinator sends PreCommit and collects \
+                   acks before it sends Commit. If it crashes, the participants choose a new \
+                   coordinator, which commits if any of them is pre-committed and aborts \
+                   otherwise. This avoids blocking, but only if timeouts are accurate: a \
+                   partition can make one side commit while the other aborts.",
     terminology: Terminology {
         length: "transactions",
         decided: "committed",
@@ -165,6 +171,7 @@ pub static ENTRY: Entry = Entry {
         &DECISION_REQUEST,
         &STILL_IN_DOUBT,
     ],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::ThreePhaseCommit(ThreePhaseCommitSpec::default()),
 };
 

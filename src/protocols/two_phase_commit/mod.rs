@@ -147,6 +147,7 @@ impl Default for TwoPhaseCommitSpec {
 /// Two-phase commit's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "two-phase-commit",
+    display_name: "two-phase commit",
     aliases: &["2pc"],
     title: "atomic commit: one coordinator decides whether all nodes commit or all abort",
     tolerates: "participants and coordinators that crash and restart with their logs, lost messages, \
@@ -156,6 +157,11 @@ pub static ENTRY: Entry = Entry {
              violates atomicity",
     introduction: "For each write, the coordinator collects votes. It commits if all participants vote \
                yes, and aborts otherwise.",
+    how_it_works: "The coordinator sends Prepare, and each participant logs its vote and \
+                   replies yes or no. The coordinator logs Commit if all voted yes, otherwise \
+                   Abort, and broadcasts the decision. A participant that voted yes is in \
+                   doubt and keeps its locks until it learns the decision, so a coordinator \
+                   crash can block it.",
     terminology: Terminology {
         length: "transactions",
         decided: "committed",
@@ -194,6 +200,7 @@ pub static ENTRY: Entry = Entry {
         &DECISION_REQUEST,
         &UNCERTAIN,
     ],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::TwoPhaseCommit(TwoPhaseCommitSpec::default()),
 };
 

@@ -318,7 +318,7 @@ pub enum FaultPrimitive {
         calls: u32,
     },
     /// Makes a node send messages before its preceding writes are durable (reply before fsync).
-    Early {
+    ReplyBeforeFsync {
         /// The nodes that reply without waiting for fsync.
         node: NodeSelector,
     },
@@ -361,7 +361,7 @@ macro_rules! selectors {
             | FaultPrimitive::Content { node, .. }
             | FaultPrimitive::Lie { node, .. }
             | FaultPrimitive::Corrupt { node, .. }
-            | FaultPrimitive::Early { node } => (node, None),
+            | FaultPrimitive::ReplyBeforeFsync { node } => (node, None),
         }
     };
 }
@@ -423,7 +423,7 @@ pub struct Plan {
     pub follow_ups: Vec<(Span, FaultPrimitive)>,
     /// If the fault is a staged rollout, how long the changed nodes are observed after each change.
     /// If one is unhealthy by then, all changes are rolled back.
-    pub guard: Option<Span>,
+    pub bake_time: Option<Span>,
     /// Time from injection until the fault heals automatically.
     pub heal_after: Option<Span>,
     /// Time until the fault heals automatically, counted from when its first primitive is applied
@@ -432,27 +432,7 @@ pub struct Plan {
     pub duration: Option<Span>,
 }
 
-impl Plan {
-    /// Returns the later stages of the fault, each with its delay after the first primitive.
-    pub(crate) fn follow_ups(&self) -> &[(Span, FaultPrimitive)] {
-        &self.follow_ups
-    }
-
-    /// Returns how long a staged rollout observes the changed nodes after each change.
-    pub(crate) const fn bake_time(&self) -> Option<Span> {
-        self.guard
-    }
-
-    /// Returns the time from injection until the fault heals.
-    pub(crate) const fn duration_from_injection(&self) -> Option<Span> {
-        self.heal_after
-    }
-
-    /// Returns the time from when the first primitive is applied until the fault heals.
-    pub(crate) const fn duration_from_first_primitive(&self) -> Option<Span> {
-        self.duration
-    }
-}
+impl Plan {}
 
 /// An external input to a world. The seed and the inputs fully determine a run.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -189,7 +189,7 @@ fn worst_run(cell: &Cell) -> Option<Start> {
 
 /// Returns a protocol's display name, such as `PBFT` for `pbft`.
 pub(super) fn display_name(protocol: &str) -> &str {
-    name_lookup::protocol(protocol).map_or(protocol, |entry| entry.display_name())
+    name_lookup::protocol(protocol).map_or(protocol, |entry| entry.display_name)
 }
 
 #[cfg(test)]

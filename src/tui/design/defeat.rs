@@ -166,8 +166,8 @@ fn zones(session: &Session) -> Vec<Zone> {
 
     let mut zones: Vec<Zone> = Vec::new();
     for (node, place) in scene.nodes.iter().zip(scene.locations.iter()) {
-        let state = match node.process_state() {
-            ProcessState::Up => terminology.role(node.status().role).to_string(),
+        let state = match node.process_state {
+            ProcessState::Up => terminology.role(node.status.role).to_string(),
             ProcessState::Paused => "PAUSED".to_owned(),
             ProcessState::Down => "CRASHED".to_owned(),
         };

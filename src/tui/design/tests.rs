@@ -164,7 +164,7 @@ fn every_defeat_gives_a_mechanism_that_its_run_shows() {
     let used =
         parallel_map(all.len(), 2, |index| check_defeat(all[index].0, &all[index].1)).concat();
     let values = design::all().iter().flat_map(|it| &it.options).flat_map(|it| &it.values);
-    for (_, sentence) in values.flat_map(|it| &it.loses).filter(|_| all.len() == count) {
+    for (_, sentence) in values.flat_map(|it| &it.failure_modes).filter(|_| all.len() == count) {
         assert!(used.contains(&sentence.as_str()), "no defeat says: {sentence}");
     }
 }
@@ -176,7 +176,7 @@ fn no_solution_shows_the_symptom_of_a_losing_value() {
     for brief in design::all() {
         for (option, setting) in brief.options.iter().enumerate() {
             for (value, it) in
-                setting.values.iter().enumerate().filter(|(_, it)| !it.loses.is_empty())
+                setting.values.iter().enumerate().filter(|(_, it)| !it.failure_modes.is_empty())
             {
                 let design = solution(brief).with(option, value);
                 let attempt = Attempt::new(brief, design).finished();
@@ -188,7 +188,7 @@ fn no_solution_shows_the_symptom_of_a_losing_value() {
                 session.advance_to(defeat.at, u64::MAX);
                 let mut examination = Examination::new(&session);
                 while !examination.step() {}
-                for (symptom, _) in &it.loses {
+                for (symptom, _) in &it.failure_modes {
                     assert_eq!(
                         examination.measure(*symptom, &session),
                         None,

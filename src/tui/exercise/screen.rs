@@ -59,7 +59,7 @@ pub(in crate::tui) fn draw(
 
     let area = page::area(screen);
     let mut canvas = Canvas { buf, theme: context.theme, area };
-    let steps = StepCount { reached: exercise.page.step_number(), total: exercise.page.step_count };
+    let steps = StepCount { reached: exercise.page.step_number, total: exercise.page.step_count };
     page::draw_header(&exercise.page.title, steps, area, &mut canvas);
     let (_, below_header) = split_top(area, 1);
     let body = draw_keys(context, lab, exercise, below_header, canvas.buf, drawn);

@@ -64,7 +64,7 @@ impl StepText {
             split_around_figure(blocks, style.is_spaced);
 
         let mut above = Vec::new();
-        let is_first_step = exercise.page.step_number() == 1;
+        let is_first_step = exercise.page.step_number == 1;
         if is_first_step
             && style.is_spaced
             && let Some(subtitle) = exercise.subtitle()

@@ -276,7 +276,7 @@ fn teach<'a>() -> impl Iterator<Item = Entry<'a>> {
     let list = Entry::new(Page::Teach, Target::Page(Page::Moments), "Textbook moments", &about);
     let moments = MOMENTS.iter().filter_map(|(name, source)| {
         let (title, protocol) = builtin::heading(source)?;
-        Some(Entry::new(Page::Moments, Target::Moment(name), protocol.display_name(), title))
+        Some(Entry::new(Page::Moments, Target::Moment(name), protocol.display_name, title))
     });
     talks.chain([list]).chain(moments)
 }
@@ -311,12 +311,7 @@ fn protocols<'a>() -> impl Iterator<Item = Entry<'a>> {
         let failure_model = ProtocolExperiments::find(protocol.name)
             .map_or_default(ProtocolExperiments::failure_model);
         let about = format!("{}. {failure_model}", english::capitalised(protocol.title));
-        Entry::new(
-            Page::Protocols,
-            Target::Protocol(protocol.name),
-            protocol.display_name(),
-            &about,
-        )
+        Entry::new(Page::Protocols, Target::Protocol(protocol.name), protocol.display_name, &about)
     })
 }
 
@@ -381,7 +376,7 @@ fn listed_entry(listed: &HomeEntry) -> Entry<'_> {
                 None => user_file("Your scenarios"),
                 Some(protocol) if builtin::clusters().any(|known| known.name == protocol.name) => {
                     Entry {
-                        heading: protocol.display_name(),
+                        heading: protocol.display_name,
                         ..Entry::new(Page::Scenarios, target, name, description)
                     }
                 }

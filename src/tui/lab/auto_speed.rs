@@ -82,7 +82,7 @@ fn slow_reason(milestone: &Milestone, now: Instant) -> Option<&'static str> {
 fn is_electing(scene: &WorldSnapshot) -> bool {
     let running_nodes = || scene.nodes.iter().filter(|node| node.is_running());
     let has_candidate = running_nodes()
-        .any(|node| matches!(node.status().role, Role::Candidate | Role::PreCandidate));
+        .any(|node| matches!(node.status.role, Role::Candidate | Role::PreCandidate));
     if !has_candidate {
         return false;
     }

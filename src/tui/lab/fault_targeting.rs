@@ -178,8 +178,7 @@ impl Lab {
     fn expects_leader(&self) -> bool {
         let down_count = self.snapshot.nodes.len() - self.live_nodes().count();
         let is_tolerated = down_count <= usize::from(self.session.scenario().bound().crashed);
-        is_tolerated
-            && self.live_nodes().any(|node| event_glyphs::awaits_leader(node.status().role))
+        is_tolerated && self.live_nodes().any(|node| event_glyphs::awaits_leader(node.status.role))
     }
 
     /// Returns the nodes that clients have recently sent requests to.

@@ -62,5 +62,5 @@ fn with_monitor(slide: &Session) -> Option<Session> {
 }
 
 fn node_states(run: &Session) -> Vec<(ProcessState, Role)> {
-    run.snapshot().nodes.iter().map(|node| (node.process_state(), node.status().role)).collect()
+    run.snapshot().nodes.iter().map(|node| (node.process_state, node.status.role)).collect()
 }

@@ -220,7 +220,7 @@ pub(super) struct TalkRuns {
 impl Lab {
     /// Opens a session and starts playback.
     pub fn new(session: Session, name: String) -> Lab {
-        let speed = PlaybackSpeed::fitting(session.scenario().protocol.entry().name);
+        let speed = PlaybackSpeed::fitting(session.scenario());
         let mut lab = Lab {
             snapshot: session.snapshot(),
             faults: session.faults(),

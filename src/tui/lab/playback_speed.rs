@@ -8,6 +8,7 @@
 //! the user is not waiting for the result of a fault.
 
 use super::auto_speed::RecommendedSpeed;
+use crate::lab::Scenario;
 use crate::sim::Span;
 
 /// A speed at which `simulated` units of virtual time pass in `real` units of wall-clock time.
@@ -98,8 +99,8 @@ impl Default for PlaybackSpeed {
 impl PlaybackSpeed {
     /// Returns the default speed for a protocol. Gossip, failure detectors and service graphs act
     /// over seconds rather than milliseconds, so they play in real time.
-    pub fn fitting(protocol: &str) -> PlaybackSpeed {
-        let is_slow = matches!(protocol, "gossip" | "mesh" | "phi-accrual" | "swim");
+    pub fn fitting(scenario: &Scenario) -> PlaybackSpeed {
+        let is_slow = scenario.protocol.facts().acts_over_seconds || scenario.services().is_some();
         PlaybackSpeed::automatic(if is_slow { REAL_TIME } else { DEFAULT_SPEED })
     }
 
@@ -387,7 +388,7 @@ mod tests {
             pace.follow(RecommendedSpeed::Steady);
             assert_eq!(pace.due(TICK_MAX_US), Span(TICK_MAX_US / over), "{millis} ms");
         }
-        assert!(!PlaybackSpeed::fitting("swim").fill(Span::millis(100)));
+        assert!(!PlaybackSpeed::automatic(REAL_TIME).fill(Span::millis(100)));
     }
 
     #[test]

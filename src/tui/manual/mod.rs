@@ -97,7 +97,7 @@ fn draw_header(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
     let protocol = if lab.session().custom_protocol().is_some() {
         english::capitalised(&lab.name)
     } else {
-        english::capitalised(scenario.protocol.entry().display_name())
+        english::capitalised(scenario.protocol.entry().display_name)
     };
     let titles = if scenario.is_scripted() {
         vec![format!("{protocol}   {}", scenario.title), scenario.title.clone(), protocol]

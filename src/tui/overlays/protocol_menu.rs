@@ -45,7 +45,7 @@ impl ProtocolMenu {
     pub fn new(lab: Option<&Lab>) -> ProtocolMenu {
         let current = lab.map(|lab| lab.session().scenario().protocol.entry().name);
         let selected = builtin::clusters().position(|entry| Some(entry.name) == current);
-        let items = builtin::clusters().map(|entry| protocol_row(entry.name, entry.display_name()));
+        let items = builtin::clusters().map(|entry| protocol_row(entry.name, entry.display_name));
         ProtocolMenu {
             question: Question::WhichProtocol,
             items: items.collect(),

@@ -33,7 +33,7 @@ pub(super) fn draw(
     buf: &mut Buffer,
 ) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    draw_with_title(&cluster_title(summary.view()), summary, controls, &mut canvas);
+    draw_with_title(&cluster_title(summary.view), summary, controls, &mut canvas);
 }
 
 pub(super) fn draw_with_title(

@@ -40,7 +40,7 @@ impl Heading {
             topic: topic::sentence(summary).unwrap_or_default(),
             earlier_steps: walkthrough::earlier_steps(summary),
         };
-        let title = cluster_title(summary.view());
+        let title = cluster_title(summary.view);
         Heading { title, headline: Headline::shown(summary), extra_text }
     }
 
@@ -59,7 +59,7 @@ impl Heading {
 
         let is_large_screen = is_at_least(screen, LETTERS_MIN_SIZE);
         // Hide the headline while a question is open, because it could give away the answer.
-        if !options.is_question_open() {
+        if !options.has_open_question {
             if is_large_screen || controls.is_in_talk() {
                 let size = letter_size(screen);
                 canvas.area = rows.top(size.rows());

@@ -222,7 +222,7 @@ fn draw_fault_markers(
     axis: Rect,
     canvas: &mut Canvas<'_>,
 ) {
-    let newest_first = summary.view().faults.iter().rev();
+    let newest_first = summary.view.faults.iter().rev();
     let markers: Vec<_> = newest_first
         .filter_map(|(fault, _)| Some((axis.x + series.column(fault.at)?, fault)))
         .collect();

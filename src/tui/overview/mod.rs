@@ -176,7 +176,7 @@ pub(crate) fn draw_summary(
     };
     // Omit the lane chart during a question, and below the table of service levels, which has a
     // time axis of its own.
-    if !options.is_question_open() && shown_levels.is_none() {
+    if !options.has_open_question && shown_levels.is_none() {
         let chart_area = rows.bottom(lane_chart_height(summary, options, controls, screen));
         lane_chart::draw(summary, summary.session(), options, chart_area, buf, hits);
     }
@@ -184,7 +184,7 @@ pub(crate) fn draw_summary(
     let body = rows.remaining;
     if let Picture::SpaceTime(expanded) = controls.picture {
         hits.push(Hit { area: body, pane: Pane::Grid, target: Selection::Nothing });
-        sequence_diagram::draw(summary.view(), options, expanded, body, buf, hits);
+        sequence_diagram::draw(summary.view, options, expanded, body, buf, hits);
     } else if let Some(levels) = shown_levels {
         service_levels::draw(levels, summary.session().scenario().until, options, body, buf);
     } else if summary.has_service_graph() {
@@ -238,7 +238,7 @@ fn draw_services_body(
     let mut rows = RowAllocator { remaining: area };
     let last_row = rows.bottom(1);
     if let Some(levels) = &summary.assessment.levels
-        && !options.is_question_open()
+        && !options.has_open_question
     {
         // The row names the key that opens the full table, except during a talk.
         let key = if controls.is_in_talk() {

@@ -222,7 +222,7 @@ fn describe_observer(run: &RunView<'_>, node: &NodeSnapshot) -> Wordings {
         return Wordings::new(StyleRole::Muted, vec!["not running".to_owned()]);
     }
     let terminology = run.terminology();
-    let status = node.status();
+    let status = node.status;
     let style = if status.role.is_leading() { StyleRole::Accent } else { StyleRole::Text };
     let text = format!("{}{}", terminology.role(status.role), terminology.within(status.epoch));
     Wordings::new(style, vec![text])

@@ -158,7 +158,7 @@ pub(crate) fn draw_with_buttons(
     header::draw(first, options, controls, rows.top(1), buf);
 
     let mut buttons = footer::draw_key_hints(controls, options, rows.bottom(1), buf);
-    buttons.extend(footer::draw_class_bar(first.view().faults, options, controls, &mut rows, buf));
+    buttons.extend(footer::draw_class_bar(first.view.faults, options, controls, &mut rows, buf));
     footer::draw_notice(Some(controls.status_message_or(runs.caption)), options, &mut rows, buf);
 
     let is_side_by_side = area.width / runs.lanes.len() as u16 >= RUN_WIDTH_MIN;
@@ -285,7 +285,7 @@ fn draw_column_text(
     let mut canvas = Canvas { buf, theme: options.theme, area };
     put_fitting(&mut canvas, (area.x, rows.top(1).y), [name], StyleRole::Title);
     request_totals::describe(summary).draw(&mut canvas, (area.x, rows.bottom(1).y));
-    if options.is_question_open() {
+    if options.has_open_question {
         return rows.remaining;
     }
 
@@ -331,7 +331,7 @@ fn draw_diagram(
 ) {
     match picture {
         Picture::SpaceTime(expanded) => {
-            sequence_diagram::draw(summary.view(), options, expanded, area, buf, hits);
+            sequence_diagram::draw(summary.view, options, expanded, area, buf, hits);
         }
         Picture::Cluster | Picture::ServiceLevels => {
             draw_topology(summary, options, None, area, buf, hits);
@@ -351,7 +351,7 @@ fn draw_compact(
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let name_end = canvas.put(area.x, area.y, name, StyleRole::Title);
     let totals = request_totals::describe(summary);
-    if options.is_question_open() {
+    if options.has_open_question {
         totals.draw(&mut canvas, (name_end + 2, area.y));
         return;
     }
@@ -376,7 +376,7 @@ pub fn alone(
     let summary = RunSummary::read(run);
     let headline = Headline::read(&summary);
 
-    if options.is_question_open() {
+    if options.has_open_question {
         rows.skip_top_row();
     } else if area.height >= BLOCK_LETTERS_MIN_HEIGHT {
         let mut canvas = Canvas { buf, theme: options.theme, area: rows.top(Size::Small.rows()) };
@@ -392,7 +392,7 @@ pub fn alone(
         );
     }
 
-    if area.height >= LANE_CHART_MIN_HEIGHT && !options.is_question_open() {
+    if area.height >= LANE_CHART_MIN_HEIGHT && !options.has_open_question {
         let chart_area = rows.bottom(lane_chart::HEIGHT_MIN + 1);
         lane_chart::draw(&summary, run.session, options, chart_area, buf, hits);
     }

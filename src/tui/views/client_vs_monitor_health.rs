@@ -163,7 +163,7 @@ impl Status {
 /// Returns whether the gray-failure oracle, which checks the run, currently reports that `monitor`
 /// misses a failure at `node`. A service instance that no fault has targeted does not count.
 fn is_gray_failure(run: &RunView<'_>, node: Address, monitor: Address) -> bool {
-    let is_reported = run.active_findings().iter().any(|finding| {
+    let is_reported = run.active_findings.iter().any(|finding| {
         finding.property == gray_failure::KIND.property
             && finding.subject == Subject::Pair(node, monitor)
     });

@@ -204,8 +204,8 @@ fn node_rows<'a>(
 }
 
 fn state_row<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &NodeSnapshot) -> Row<'a> {
-    let role = run.terminology().role(node.status().role);
-    match node.process_state() {
+    let role = run.terminology().role(node.status.role);
+    match node.process_state {
         ProcessState::Up => name_value_row(options, "state", StyleRole::Text, role),
         state => name_value_row(
             options,
@@ -241,7 +241,7 @@ fn timer_rows<'a>(
     let mut rows = Vec::new();
     for (timer, due) in &inspection.timers {
         let title = timer_title(timer);
-        let text = match inspection.node.process_state() {
+        let text = match inspection.node.process_state {
             ProcessState::Paused => format!("{title}, paused"),
             _ => {
                 format!("{title} in {}", event_glyphs::format_duration(due.since(run.snapshot.now)))
@@ -255,12 +255,12 @@ fn timer_rows<'a>(
 /// Returns whether to show a node's disk status. For a service instance, it is shown only if the
 /// disk is faulty.
 fn shows_disk(run: &RunView<'_>, node: &NodeSnapshot) -> bool {
-    let durability = node.durability();
+    let durability = node.durability;
     run.session.scenario().services().is_none() || durability != CrashDurability::Durable
 }
 
 fn disk_row<'a>(options: &ViewOptions<'a>, node: &NodeSnapshot) -> Row<'a> {
-    let durability = node.durability().name();
+    let durability = node.durability.name();
     let text = match node.unsynced {
         0 => format!("{durability}, all synced"),
         writes => format!("{durability}, {writes} not synced yet"),
@@ -467,7 +467,7 @@ fn record_lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) -
     }
 
     // List the violations that this record raised and that have not cleared since.
-    for finding in run.active_findings() {
+    for finding in run.active_findings {
         // Skip a gray failure or false alarm whose node is in fact crashed, paused or partitioned.
         if finding.event == id && !outage_or_gray_failure::is_plain_outage(run.session, finding) {
             lines.push(Line::plain(violation_row(run, options, finding)));
@@ -535,7 +535,7 @@ fn check_row<'a>(options: &ViewOptions<'a>, verdict: &Verdict, size: Size) -> Ro
     }
 
     let (glyph, style) = severity_glyph(verdict.severity);
-    let state = if is_anomaly { "seen" } else { verdict.state.word() };
+    let state = if is_anomaly { "seen" } else { verdict.state.name() };
     let count = if verdict.count > 1 { format!(" ×{}", verdict.count) } else { String::new() };
     let time = verdict.at.map_or_default(|at| format!(" at {at}"));
     let wordings = [format!("{glyph} {state}{count}{time}"), format!("{glyph} {state}{count}")];

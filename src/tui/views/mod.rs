@@ -131,7 +131,7 @@ pub(super) fn cluster_title(run: &RunView<'_>) -> String {
     }
     let protocol = english::capitalised(match run.session.custom_protocol() {
         Some(custom) => custom.name(),
-        None => scenario.protocol.entry().display_name(),
+        None => scenario.protocol.entry().display_name,
     });
     format!("{protocol}, {}", english::count(nodes.len(), "node"))
 }

@@ -103,7 +103,7 @@ pub(crate) fn draw(
     draw_progress(session, axis, bar, &mut canvas);
     // Hide the faults and failures while a lesson's question is open, since they could reveal the
     // answer.
-    if !options.is_question_open() {
+    if !options.has_open_question {
         draw_milestones(session, axis, bar, &mut canvas);
     }
     if let Some(column) = axis.column(session.clock()) {

@@ -35,11 +35,6 @@ impl<'a> RunView<'a> {
         &self.session.scenario().protocol.entry().terminology
     }
 
-    /// Returns the oracles' findings that have been raised and not yet cleared.
-    pub(crate) const fn active_findings(&self) -> &'a [&'a Finding] {
-        self.active_findings
-    }
-
     /// Returns whether the user may know of any fault. An exam hides the faults, because the
     /// learner has to identify them.
     pub(crate) const fn has_known_faults(&self) -> bool {
@@ -146,11 +141,6 @@ impl<'a> ViewOptions<'a> {
             playback: PlaybackState::default(),
             has_open_question: false,
         }
-    }
-
-    /// Returns whether a lesson or talk is asking a question, whose answer must stay hidden.
-    pub(crate) const fn is_question_open(&self) -> bool {
-        self.has_open_question
     }
 
     /// Returns the theme's style for a style role.

@@ -65,7 +65,7 @@ pub const fn role_mark(role: Role) -> (char, StyleRole) {
 pub fn are_equals(nodes: &[NodeSnapshot]) -> bool {
     use Role::{Listener, Member, Participant, Spreader};
     nodes.iter().all(|node| {
-        let role = node.status().role;
+        let role = node.status.role;
         matches!(role, Member | Listener | Spreader | Participant)
     })
 }

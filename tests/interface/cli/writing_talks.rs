@@ -9,7 +9,7 @@ use pulldown_cmark::{Event, Options, Parser};
 use super::commands::{ends, file, refused, unwrapped};
 
 const TEMPLATE: &str = include_str!("../../../assets/start/talk.ron");
-const OLDER_DOCS: &str = include_str!("../../../docs/older-formats.md");
+const VERSION_1_DOCS: &str = include_str!("../../../docs/talks-version-1.md");
 const DOCS: &str = include_str!("../../../docs/writing-talks.md");
 
 /// Returns the text of a talk file with one step. `fields` is added to that step at line 4, column
@@ -146,7 +146,7 @@ fn every_field_is_documented() {
     read_talk("example", example.split("```").next().unwrap()).unwrap();
     let older = crate::common::former_talk_text("template");
     let first = ["title: \"A slow", "seed: 1", "at: \"3s\"", "with: \"api"]
-        .map(|it| (&*older, OLDER_DOCS, it));
+        .map(|it| (&*older, VERSION_1_DOCS, it));
     let second = ["version:", "name: \"write", "question:", "task:"].map(|it| (TEMPLATE, DOCS, it));
     for (template, docs, before) in first.into_iter().chain(second) {
         let text = template.replacen(before, &format!("nowhere: 1, {before}"), 1);

@@ -241,7 +241,7 @@ fn gray_node_drops_or_delays_requests_but_not_peer_messages() {
 #[test]
 fn early_response_skips_the_disk_and_cites_its_fault() {
     let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
-    inject(&mut world, &mut sink, 1, vec![FaultPrimitive::Early { node: only(1) }]);
+    inject(&mut world, &mut sink, 1, vec![FaultPrimitive::ReplyBeforeFsync { node: only(1) }]);
     run(&mut world, &mut sink, 50);
     // The response arrives at 3 ms: the client sends at 1 ms, and each direction takes 1 ms. It
     // does not wait for the disk write, which completes at 7 ms.

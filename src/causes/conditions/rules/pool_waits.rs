@@ -37,7 +37,7 @@ impl PoolWaits {
             EventKind::Noted(ProtocolEvent::PoolExhausted { connections, .. }) => {
                 let pools = (0..service.dependencies.len()).map(|index| Pool {
                     freed_at: None,
-                    has_queue: u64::from(service.need(index).pool) == connections,
+                    has_queue: u64::from(service.dependency_spec(index).pool) == connections,
                 });
                 self.overloaded.insert(instance, pools.collect());
             }
@@ -70,7 +70,7 @@ impl PoolWaits {
         let Some(leg) = record.what.call_leg() else { return };
         let (CallLeg::Request(callee, _) | CallLeg::Response(callee, _)) = leg;
         let Some((service, index)) = graph.caller_and_dependency(caller, callee) else { return };
-        let dependency = service.need(index);
+        let dependency = service.dependency_spec(index);
         let pool = &mut pools[index];
         match leg {
             CallLeg::Response(..) => pool.freed_at = Some(record.at),
@@ -95,7 +95,7 @@ impl PoolWaits {
         let Some(service) = graph.service_of(node) else { return Vec::new() };
         let mut facts = Vec::new();
         for (index, pool) in pools.iter().enumerate() {
-            let dependency = service.need(index);
+            let dependency = service.dependency_spec(index);
             let callee_service = &graph.services[service.dependencies[index]];
             let callee = Address::Node(callee_service.first_instance);
             // Check that the pool is still full, unless open calls cannot show that.

@@ -448,7 +448,8 @@ impl Services {
     /// probe's timeout or a queue's visibility timeout.
     fn uses_dependency_timeout(&self, call: Call) -> bool {
         let dependency = self.graph.caller_and_dependency(call.caller, call.callee);
-        dependency.is_some_and(|(service, index)| service.need(index).timeout == call.timeout)
+        dependency
+            .is_some_and(|(service, index)| service.dependency_spec(index).timeout == call.timeout)
     }
 
     /// Returns the meter for calls from `caller`'s service to `callee`'s service.

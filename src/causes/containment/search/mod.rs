@@ -127,7 +127,7 @@ pub(in crate::causes) fn find(
 
 /// Returns the last time within `scope` at which a suspect was injected, applied or healed.
 fn last_fault_change(trace: &dyn Memory, index: &Index, scope: SearchScope<'_>) -> Instant {
-    let newest_first = index.fault_records().iter().rev();
+    let newest_first = index.fault_records.iter().rev();
     newest_first
         .filter(|(_, fault)| scope.suspects.contains(fault))
         .filter_map(|(id, _)| trace.record(*id))
@@ -194,7 +194,7 @@ impl ContainmentSearch<'_> {
     fn causing_faults(&self, record: &Record) -> FaultSet {
         // The records that apply or heal a fault depend on that fault. The one that merely injects
         // it has no effect.
-        if let Some(fault) = self.index.fault_records().get(&record.id) {
+        if let Some(fault) = self.index.fault_records.get(&record.id) {
             if !matches!(record.what, EventKind::PrimitiveApplied { .. } | EventKind::Healed(_)) {
                 return FaultSet::EMPTY;
             }
@@ -290,7 +290,7 @@ impl ContainmentSearch<'_> {
     /// Returns the fault that enabled `mechanism` before the given record, if any.
     fn enabling_fault(&self, mechanism: &str, before: EventId) -> Option<FaultId> {
         let mechanism_switch = mechanisms::find(mechanism)?.switch?;
-        for (id, fault) in self.index.fault_records().range(..before) {
+        for (id, fault) in self.index.fault_records.range(..before) {
             if let Some(FaultPrimitive::OverrideSwitch {
                 switch: Some(switch), on: Some(true), ..
             }) = self.trace.record(*id).and_then(applied_primitive)

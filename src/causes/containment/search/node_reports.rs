@@ -61,7 +61,7 @@ impl ContainmentSearch<'_> {
             return false;
         };
         let Some(term) = MessageFacts::of(detail, None).candidacy else { return false };
-        let Some(role_changes) = self.index.role_changes_and_suspicions().get(&candidate) else {
+        let Some(role_changes) = self.index.role_changes_and_suspicions.get(&candidate) else {
             return false;
         };
         let victory = EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch: term });

@@ -41,7 +41,7 @@ impl ContainmentSearch<'_> {
         // messages. Otherwise the remaining nodes are too few for a quorum, so some of `excluded`
         // must have received the entry another way.
         // Count the nodes that have reported a role or a suspicion.
-        let node_count = self.index.role_changes_and_suspicions().len();
+        let node_count = self.index.role_changes_and_suspicions.len();
         if !faults.is_empty() && excluded.len() * 2 <= node_count {
             excluded.sort_unstable();
             let names = excluded.iter().join(", ");

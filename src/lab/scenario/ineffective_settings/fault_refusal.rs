@@ -108,7 +108,7 @@ fn protocol_refusal(
     facts: &Facts,
     snapshot: &WorldSnapshot,
 ) -> Option<&'static str> {
-    let has_decided = |node: &NodeSnapshot| node.is_running() && node.status().decided > 0;
+    let has_decided = |node: &NodeSnapshot| node.is_running() && node.status.decided > 0;
     match fault {
         // A protocol that decides only one value goes silent once all nodes know that value. These
         // faults affect only messages between nodes.

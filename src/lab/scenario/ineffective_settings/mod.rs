@@ -62,12 +62,7 @@ fn deduplication(protocol: &ProtocolSpec) -> Deduplication {
         ProtocolSpec::Pbft(_) | ProtocolSpec::Tendermint(_) | ProtocolSpec::HotStuff(_) => {
             Deduplication::Always
         }
-        ProtocolSpec::Generals(_)
-        | ProtocolSpec::PhiAccrual(_)
-        | ProtocolSpec::Gossip(_)
-        | ProtocolSpec::Swim(_)
-        | ProtocolSpec::Paxos(_)
-        | ProtocolSpec::Mesh(_) => Deduplication::Unsupported,
+        _ => Deduplication::Unsupported,
     }
 }
 

@@ -54,7 +54,9 @@ fn part_warnings(graph: &ServiceGraph, part: &ResolvedService) -> Vec<Problem> {
         }
     }
     for (index, &callee) in part.dependencies.iter().enumerate() {
-        for problem in dependency_warnings(part, part.need(index), &graph.services[callee]) {
+        for problem in
+            dependency_warnings(part, part.dependency_spec(index), &graph.services[callee])
+        {
             problems.push(problem.under(&[Field("depends_on"), Entry(index)]));
         }
     }

@@ -175,9 +175,8 @@ impl Session {
         // Show the last `ENTRIES` entries of the live node that has committed the most. `decided`
         // is a node's commit index.
         let running = scene.nodes.iter().filter(|node| !node.is_crashed());
-        let most_advanced =
-            running.max_by_key(|node| (node.status().decided, node.status().length))?;
-        let last = most_advanced.status().length;
+        let most_advanced = running.max_by_key(|node| (node.status.decided, node.status.length))?;
+        let last = most_advanced.status.length;
         let first = last.saturating_sub(ENTRIES) + 1;
         let table = self.log_table(&scene.nodes, first, last)?;
 
@@ -206,8 +205,7 @@ impl Session {
         for node in nodes {
             // `inspect` reads from the end of a log, so ask for enough entries to reach back to
             // `first`.
-            let rows_to_read =
-                (node.status().length + 1).saturating_sub(first).min(ENTRIES_READ_MAX);
+            let rows_to_read = (node.status.length + 1).saturating_sub(first).min(ENTRIES_READ_MAX);
             let log = self.inspect(node.address, rows_to_read as usize)?.report.log;
             let entries: Vec<_> = (first..=last)
                 .map(|slot| log.iter().find(|row| row.slot == slot))
@@ -231,7 +229,7 @@ impl Session {
         let rows = nodes
             .iter()
             .zip(Cell::logs(&logs))
-            .map(|(node, log)| (node.address, vec![log, Cell::plain(node.status().decided)]))
+            .map(|(node, log)| (node.address, vec![log, Cell::plain(node.status.decided)]))
             .collect();
         Some(Table { columns, rows })
     }

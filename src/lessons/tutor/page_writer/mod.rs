@@ -167,10 +167,10 @@ impl PageWriter<'_> {
         match step {
             ExerciseStep::Say(say) => self.paragraph(&say.text),
             ExerciseStep::Quiz(question) if self.tutor.step_state == StepState::Complete => {
-                self.write_answered_question(question.asked());
+                self.write_answered_question(question.to_ref());
             }
             ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
-                self.write_open_question(question.asked());
+                self.write_open_question(question.to_ref());
             }
             ExerciseStep::Do(task) => self.write_task_step(task),
             ExerciseStep::Watch(watch) => self.write_watch_step(watch),
@@ -185,7 +185,8 @@ impl PageWriter<'_> {
 
     /// Writes the page of a `Compare` step: its text, and its question once the runs have stopped.
     fn write_compare_step(&mut self, compare: &Compare) {
-        let question = if self.tutor.is_comparison_running() { None } else { compare.asked() };
+        let question =
+            if self.tutor.is_comparison_running() { None } else { compare.question_ref() };
         match question {
             None => self.paragraph(&compare.text),
             Some(question) if self.tutor.step_state == StepState::Complete => {

@@ -112,7 +112,7 @@ impl FaultyNodes {
 /// Returns the nodes that a fault's effect lets send messages before their writes are durable.
 fn unsynced_targets(primitive: &FaultPrimitive) -> &[Address] {
     match primitive {
-        FaultPrimitive::Early { node }
+        FaultPrimitive::ReplyBeforeFsync { node }
         | FaultPrimitive::Setting { node, setting: Setting::Flush { .. } } => node.members(),
         _ => &[],
     }

@@ -126,7 +126,7 @@ impl Oracle for Votes {
             // A fault takes effect. `Early` makes its nodes reply before fsync.
             (EventKind::PrimitiveApplied { primitive, .. }, _) => {
                 self.unobserved_voters.extend(newly_byzantine(record));
-                if let FaultPrimitive::Early { node } = &**primitive {
+                if let FaultPrimitive::ReplyBeforeFsync { node } = &**primitive {
                     self.unobserved_voters.extend(node.members());
                 }
             }

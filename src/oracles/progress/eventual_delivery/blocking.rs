@@ -47,7 +47,7 @@ impl Blocking {
             | FaultPrimitive::Clock { .. }
             | FaultPrimitive::Gray { .. }
             | FaultPrimitive::Content { .. }
-            | FaultPrimitive::Early { .. } => {}
+            | FaultPrimitive::ReplyBeforeFsync { .. } => {}
             FaultPrimitive::Link { from, to, .. }
                 if from.members().len() == 1 && to.members().len() == 1 =>
             {

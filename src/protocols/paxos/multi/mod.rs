@@ -113,6 +113,7 @@ pub struct MultiPaxosSpec {
 /// Catalogue entry for Multi-Paxos: its description, fault tolerance and checked properties.
 pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "multi-paxos",
+    display_name: "Multi-Paxos",
     aliases: &[],
     title: "a replicated log with one Paxos instance per slot and a stable leader",
     tolerates: "crashes and restarts with the disk intact, omissions, delays, duplicated messages and \
@@ -122,6 +123,10 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
              receive",
     introduction: "Every node starts as a follower. The first whose election timer expires sends \
                Prepare, and becomes leader with promises from a quorum.",
+    how_it_works: "Each slot of a replicated log is one instance of Paxos. A node becomes \
+                   leader by running the Prepare phase once for all open slots, and then \
+                   needs only the Accept phase for each command. A new leader proposes again \
+                   what earlier leaders may have had chosen, and fills gaps with no-ops.",
     terminology: Terminology {
         epoch: "ballot",
         length: "log",
@@ -152,6 +157,7 @@ pub static ENTRY: CatalogueEntry = CatalogueEntry {
         "progress",
     ],
     messages: &[&PREPARE, &PROMISE, &ACCEPT, &ACCEPTED, &REFUSAL, &LEARN, &HEARTBEAT, &ASK, &TEACH],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::MultiPaxos(MultiPaxosSpec::default()),
 };
 

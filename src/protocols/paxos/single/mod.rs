@@ -80,6 +80,7 @@ pub struct PaxosSpec {
 /// properties.
 pub static ENTRY: Entry = Entry {
     name: "paxos",
+    display_name: "Paxos",
     aliases: &["single-decree-paxos"],
     title: "consensus on a single value, chosen by a quorum of acceptors",
     tolerates: "crashes and restarts with the disk intact, omissions, delays, duplicated messages and \
@@ -88,6 +89,11 @@ pub static ENTRY: Entry = Entry {
              duelling proposers without backoff may never decide",
     introduction: "A proposer collects promises, then asks the acceptors to accept its value. A value \
                that a quorum has accepted is chosen permanently.",
+    how_it_works: "A proposer picks a ballot number and sends Prepare, and acceptors promise \
+                   to reject lower ballots and report what they have accepted. With promises \
+                   from a quorum, it sends Accept with the highest-ballot value reported, or \
+                   its own if there is none. A value is chosen once a quorum accepts it, and \
+                   because quorums overlap, no other value can be chosen later.",
     terminology: Terminology {
         epoch: "ballot",
         length: "accepted",
@@ -114,6 +120,7 @@ pub static ENTRY: Entry = Entry {
         "progress",
     ],
     messages: &[&PREPARE, &PROMISE, &PROMISE_BOUND, &ACCEPT, &ACCEPTED, &REFUSAL, &LEARN],
+    facts: &facts::FACTS,
     make: || ProtocolSpec::Paxos(PaxosSpec::default()),
 };
 

@@ -242,7 +242,7 @@ impl ActiveFaults {
             FaultPrimitive::Setting { setting, .. } => {
                 self.settings.push(ActiveMisconfig { fault, applied, setting });
             }
-            FaultPrimitive::Early { .. } => {
+            FaultPrimitive::ReplyBeforeFsync { .. } => {
                 self.early_sends.push(ActiveEarlySend { fault, applied });
             }
             _ => {}

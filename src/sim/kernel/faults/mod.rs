@@ -49,9 +49,9 @@ impl Kernel {
         let injected = self.emit(sink, None, Causes::new, EventKind::Injected(fault));
         let state = InjectedFault {
             record: injected,
-            duration: plan.duration_from_first_primitive(),
-            follow_ups: plan.follow_ups().to_vec(),
-            bake_time: plan.bake_time(),
+            duration: plan.duration,
+            follow_ups: plan.follow_ups.to_vec(),
+            bake_time: plan.bake_time,
             changed: Vec::new(),
         };
         self.faults.insert(fault, state);
@@ -63,7 +63,7 @@ impl Kernel {
         } else {
             self.begin_fault(fault, injected, plan, sink);
         }
-        if let Some(duration) = plan.duration_from_injection() {
+        if let Some(duration) = plan.heal_after {
             self.queue.push(self.now + duration, PendingEvent::Heal { fault });
         }
     }
@@ -96,7 +96,7 @@ impl Kernel {
         }
         // A staged rollout checks the changed nodes before each further change. Schedule one more
         // check, for after the last change.
-        if let Some(bake_time) = plan.bake_time() {
+        if let Some(bake_time) = plan.bake_time {
             let delays = plan.steps.iter().filter_map(|(condition, _)| match condition {
                 StartCondition::After(span) => Some(*span),
                 StartCondition::OnLeader => None,
@@ -198,7 +198,7 @@ impl Kernel {
         primitive: &FaultPrimitive,
         sink: &mut TraceSink,
     ) {
-        use FaultPrimitive::{Early as ReplyBeforeFsync, OverrideSwitch};
+        use FaultPrimitive::{OverrideSwitch, ReplyBeforeFsync};
 
         let now = self.now;
         match primitive {

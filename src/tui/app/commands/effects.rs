@@ -94,8 +94,7 @@ pub(super) fn go_to_next_milestone(state: &mut State) {
 }
 
 pub(super) fn use_automatic_speed(lab: &mut Lab) {
-    let protocol = lab.session().scenario().protocol.entry().name;
-    lab.speed = PlaybackSpeed::fitting(protocol);
+    lab.speed = PlaybackSpeed::fitting(lab.session().scenario());
 }
 
 /// Maximises the focused pane, or shows all panes if it is maximised already.

@@ -408,7 +408,7 @@ fn the_menu_of_protocols_has_both_faults_of_each_in_its_row() {
         let [within, beyond] =
             ProtocolExperiments::find(entry.name).expect("a tour").lab_experiments();
         let cells = [
-            format!("│{}  ", entry.display_name()),
+            format!("│{}  ", entry.display_name),
             format!(" {}  ", within.summary),
             beyond.summary.clone(),
         ];

@@ -102,7 +102,7 @@ fn subtitle(lab: &Lab, max_width: usize) -> String {
     if questions.count() > 1 {
         return format!("page {} of {}", questions.page + 1, questions.count());
     }
-    lab.session().scenario().protocol.entry().display_name().to_string()
+    lab.session().scenario().protocol.entry().display_name.to_string()
 }
 
 /// Says what the explanation is waiting for, if it cannot be shown yet.

@@ -106,9 +106,9 @@ pub struct Squares {
 impl Squares {
     /// Collects the cluster state needed to classify the nodes of this run.
     pub fn of(summary: &RunSummary<'_>) -> Squares {
-        let run = summary.view();
+        let run = summary.view;
         // The running nodes that a failure detector wrongly suspects.
-        let suspected = run.active_findings().iter().filter_map(|finding| match finding.subject {
+        let suspected = run.active_findings.iter().filter_map(|finding| match finding.subject {
             Subject::Pair(_, target) if finding.property == "false suspicion" => Some(target),
             _ => None,
         });
@@ -132,7 +132,7 @@ impl Squares {
     /// decides: a crash or pause, the diagram's mark, the gossip update, a false suspicion, and the
     /// leader.
     pub fn square(&self, node: &NodeSnapshot) -> Square {
-        match node.process_state() {
+        match node.process_state {
             ProcessState::Down => return Square::new(Category::Crashed, '╳', "crashed"),
             ProcessState::Paused => return Square::new(Category::Paused, '‖', "paused"),
             ProcessState::Up => {}
@@ -161,7 +161,7 @@ impl Squares {
     }
 
     fn leadership_square(&self, node: &NodeSnapshot) -> Square {
-        let status = node.status();
+        let status = node.status;
         if Some(node.address) == self.leader {
             Square::new(Category::Prominent, '●', "leader")
         } else if status.role.is_leading() {
@@ -194,7 +194,7 @@ impl Squares {
 }
 
 fn gossip_square(node: &NodeSnapshot, newest_version: u64) -> Square {
-    let status = node.status();
+    let status = node.status;
     // A gossip node reports its version as its epoch. Version 0 means that there is no update yet.
     if newest_version == 0 || status.epoch < newest_version {
         Square::new(Category::Muted, '□', "without the update")

@@ -100,7 +100,7 @@ impl<'a> Frame<'a> {
     }
 
     const fn run(&self) -> &'a RunView<'a> {
-        self.summary.view()
+        self.summary.view
     }
 
     const fn session(&self) -> &'a Session {
@@ -117,7 +117,7 @@ impl<'a> Frame<'a> {
 
     /// Returns whether a lesson or talk is asking a question, whose answer must stay hidden.
     const fn is_question_open(&self) -> bool {
-        self.options.is_question_open()
+        self.options.has_open_question
     }
 
     /// Returns whether messages are drawn as whole arrows, and not in motion.

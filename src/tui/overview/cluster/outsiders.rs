@@ -43,7 +43,7 @@ pub(super) struct ClientsCard {
 impl ClientsCard {
     /// Fills in the card. If it `is_bare`, it has no border.
     pub fn read(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> ClientsCard {
-        let run = summary.view();
+        let run = summary.view;
         let mut card = Card { is_bare, ..Card::new("clients", size) };
         // Extra load comes from the clients, so that fault is named on their card.
         let extra_load = unhealed_faults(run)
@@ -212,7 +212,7 @@ pub(super) struct MonitorReport {
 impl MonitorReport {
     /// Chooses the report to show. Returns `None` if the monitor needs no card.
     pub fn choose(summary: &RunSummary<'_>) -> Option<MonitorReport> {
-        let active_findings = summary.view().active_findings();
+        let active_findings = summary.view.active_findings;
         // Prefer a report that the clients contradict, and among those the one about the followed
         // node.
         let contradicted = active_findings
@@ -225,7 +225,7 @@ impl MonitorReport {
 
         // A gray fault concerns the monitor from the start, before enough requests have failed to
         // prove it.
-        match unhealed_faults(summary.view()).rfind(|fault| is_gray(fault)) {
+        match unhealed_faults(summary.view).rfind(|fault| is_gray(fault)) {
             Some(fault) => MonitorReport::on_target(summary, fault),
             None if summary.shows_monitor => MonitorReport::routine(summary),
             None => None,
@@ -250,7 +250,7 @@ impl MonitorReport {
 
     /// Returns the report on a fault's target.
     fn on_target(summary: &RunSummary<'_>, fault: &Fault) -> Option<MonitorReport> {
-        let run = summary.view();
+        let run = summary.view;
         if run.snapshot.monitors == 0 {
             return None;
         }

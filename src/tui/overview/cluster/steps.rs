@@ -112,7 +112,7 @@ fn describe_wait(summary: &RunSummary<'_>) -> Option<Spans> {
 /// Returns whether none of the topic's messages was sent within a message's usual delay.
 fn is_idle(summary: &RunSummary<'_>) -> bool {
     let Some(shot) = summary.shot() else { return true };
-    let run = summary.view();
+    let run = summary.view;
     let delay = run.session.usual_message_delay();
     let mut messages = shot.steps.iter().flat_map(|step| &step.messages);
     !messages.any(|message| (message.sent_at..message.sent_at + delay).contains(&run.snapshot.now))
@@ -121,7 +121,7 @@ fn is_idle(summary: &RunSummary<'_>) -> bool {
 /// Names the nodes that wait for the topic's next timeout, with a bar for the time that is left. A
 /// large cluster names only the node whose timer expires.
 fn waiting_nodes(summary: &RunSummary<'_>) -> Option<Spans> {
-    let run = summary.view();
+    let run = summary.view;
     let timeout = summary.awaited_timeout()?;
     let awaited = run.session.facts().awaited(timeout.timer)?;
 
@@ -152,7 +152,7 @@ fn waiting_client(summary: &RunSummary<'_>) -> Option<Spans> {
 
 /// Names the running voters if they are too few for a quorum.
 fn missing_quorum(summary: &RunSummary<'_>) -> Option<Spans> {
-    let run = summary.view();
+    let run = summary.view;
     let voting = summary.assessment.cluster.voting.as_ref()?;
     // If a write needs every voter, there is no quorum to speak of. If no voter is running, there
     // is no node to name.

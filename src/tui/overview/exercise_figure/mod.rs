@@ -204,7 +204,7 @@ impl Figure<'_> {
     }
 
     fn has_headline(&self, options: &ViewOptions<'_>) -> bool {
-        let is_hidden = options.is_question_open()
+        let is_hidden = options.has_open_question
             || self.is_observers_view()
             || matches!(self.picture, Picture::Symptoms | Picture::Protocol);
         !is_hidden
@@ -324,7 +324,7 @@ impl Figure<'_> {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let run = summary.view();
+        let run = summary.view;
         if let Some(members) = &self.observers {
             return observers::draw(run, members, options, area, buf, hits);
         }
@@ -375,7 +375,7 @@ impl Figure<'_> {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let run = summary.view();
+        let run = summary.view;
         let lane_chart_height = if self.has_lane_chart() {
             let spare_rows = area.height.saturating_sub(CLUSTER_HEIGHT_FULL);
             spare_rows.clamp(lane_chart::HEIGHT_MIN, LANE_CHART_HEIGHT_MAX)
@@ -394,7 +394,7 @@ impl Figure<'_> {
         if do_nodes_fit || super::is_service_graph(run) {
             // An open question hides the protocol's diagram, unless that diagram is the step's
             // picture.
-            let hides_answer = options.is_question_open() && self.picture != Picture::Protocol;
+            let hides_answer = options.has_open_question && self.picture != Picture::Protocol;
             let options = ViewOptions { has_open_question: hides_answer, ..options.clone() };
             draw_topology(summary, &options, self.target, nodes_area, buf, hits);
         }
@@ -425,7 +425,7 @@ impl Figure<'_> {
         let has_slo = summary.assessment.current.requests.slo.is_some();
         let indent = latency_chart::gutter(area.width, has_slo);
         let mut canvas = Canvas { buf, theme: options.theme, area };
-        monitor_vs_clients::draw(summary.view(), self.period, indent, &mut canvas);
+        monitor_vs_clients::draw(summary.view, self.period, indent, &mut canvas);
     }
 
     fn draw_latency(

@@ -67,13 +67,13 @@ pub(super) fn draw(
 
 /// Returns the text between a node's name and its bar. A narrow figure labels only the leader.
 fn role_label(summary: &RunSummary<'_>, node: &NodeSnapshot, is_wide: bool) -> String {
-    let role = node.status().role;
+    let role = node.status.role;
     if !is_wide {
         let is_leader = node.is_running() && role.is_leading();
         return if is_leader { "leader".to_owned() } else { String::new() };
     }
-    let status = match node.process_state() {
-        ProcessState::Up => summary.view().terminology().role(role),
+    let status = match node.process_state {
+        ProcessState::Up => summary.view.terminology().role(role),
         ProcessState::Paused => "PAUSED",
         ProcessState::Down => "CRASHED",
     };

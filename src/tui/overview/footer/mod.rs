@@ -43,7 +43,7 @@ pub(super) fn draw(
     rows: &mut RowAllocator,
     buf: &mut Buffer,
 ) -> Vec<KeySpot> {
-    let mut buttons = draw_keys(summary.view().faults, options, controls, rows, buf);
+    let mut buttons = draw_keys(summary.view.faults, options, controls, rows, buf);
 
     if let Some(message) = controls.status_message() {
         let is_long = has_long_status_message(controls, options, rows.remaining.width);
@@ -58,7 +58,7 @@ pub(super) fn draw(
     let area = rows.bottom(1);
     // If the user has stepped to an event, describe that event in place of the suggestion.
     if options.event.is_some() && controls.picture == Picture::Cluster {
-        timeline::draw_sentence(summary.view(), options, area, buf);
+        timeline::draw_sentence(summary.view, options, area, buf);
     } else {
         let suggestion = next_step_hint::with_tour(summary, &controls.target, controls.keymap);
         let mut canvas = Canvas { buf, theme: options.theme, area };

@@ -179,7 +179,7 @@ fn class_keys(
 ) -> Option<String> {
     let leader = summary.assessment.cluster.leaders.first().map(|(node, _)| Target::Node(*node));
     let is_leader_selected = *selected == Target::Leader || Some(selected) == leader.as_ref();
-    if !is_leader_selected || summary.view().has_known_faults() {
+    if !is_leader_selected || summary.view.has_known_faults() {
         return None;
     }
     let session = summary.session();
@@ -221,7 +221,7 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Command) -
     }
 
     let has_violation = assessment.violation().is_some();
-    if (has_failed || has_violation) && !summary.view().has_explanation() {
+    if (has_failed || has_violation) && !summary.view.has_explanation() {
         return Next::new(key(Command::Why), "How did this happen?".to_owned());
     }
     if assessment.active_fault().is_some() {
@@ -230,7 +230,7 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Command) -
 
     // Suggest no fault before the scenario's first scheduled one. A scheduled crash right after
     // the user's fault, for example, would look like an effect of the user's fault.
-    if !summary.view().has_known_faults()
+    if !summary.view.has_known_faults()
         && let Some(at) = session.scenario().faults.iter().map(|scheduled| scheduled.at).min()
         && at.0 > session.clock().0
     {
@@ -248,7 +248,7 @@ fn suggest_healing(summary: &RunSummary<'_>, selected: &Target, heal_key: String
             return Next::new(keys, "Heal all faults. What changes?".to_owned());
         }
         [fault] => match summary.session().targets_of(fault).unwrap_or_default() {
-            [node] if is_service_graph(summary.view()) => {
+            [node] if is_service_graph(summary.view) => {
                 format!("Heal {node}. Do its callers recover by themselves?")
             }
             [node] => format!("Heal {node}. What changes?"),

@@ -52,7 +52,7 @@ pub(super) fn suggest(
     key: &dyn Fn(Command) -> String,
 ) -> Next {
     let session = summary.session();
-    let prompts = if is_service_graph(summary.view()) { SERVICE_PROMPTS } else { PROMPTS };
+    let prompts = if is_service_graph(summary.view) { SERVICE_PROMPTS } else { PROMPTS };
     let untried = prompts
         .into_iter()
         .find(|(digit, _)| !has_tried(*digit, summary) && can_inject(*digit, selected, session));
@@ -81,7 +81,7 @@ pub(super) fn suggest(
 fn has_tried(digit: char, summary: &RunSummary<'_>) -> bool {
     // A digit's menu may have a second class, which the prompt is not about.
     let Some(class) = fault_keys::classes(digit).next() else { return false };
-    let mut injected = summary.view().faults.iter();
+    let mut injected = summary.view.faults.iter();
     injected.any(|(fault, _)| faults::class(&fault.spec).name == class.name)
         || summary.tried_classes.contains(&class.name)
 }
@@ -102,7 +102,7 @@ fn special_prompt(digit: char, summary: &RunSummary<'_>) -> Option<&'static str>
     let has_roles = cluster.has_stable_leader(summary.session());
     match digit {
         CRASH_STOP_DIGIT if cluster.is_failure_detector => Some("Crash #. Who notices?"),
-        CRASH_RECOVERY_DIGIT if !has_roles && !is_service_graph(summary.view()) => {
+        CRASH_RECOVERY_DIGIT if !has_roles && !is_service_graph(summary.view) => {
             Some("Crash and restart #. What does it still know?")
         }
         CORRELATED_DIGIT if cluster.voting.is_none() => Some(ZONE_PROMPT_WITHOUT_QUORUM),
@@ -114,7 +114,7 @@ fn special_prompt(digit: char, summary: &RunSummary<'_>) -> Option<&'static str>
 fn target_name(target: &Target, summary: &RunSummary<'_>) -> String {
     let leaders = summary.leaders();
     if let Some(leader) = leaders.iter().find(|leader| *target == Target::Node(leader.address)) {
-        format!("the {}", summary.view().terminology().role(leader.status().role))
+        format!("the {}", summary.view.terminology().role(leader.status.role))
     } else if *target == Target::Leader && leaders.is_empty() {
         "a node".to_owned()
     } else {

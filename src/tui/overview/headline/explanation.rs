@@ -62,7 +62,7 @@ pub(super) fn of(summary: &RunSummary<'_>) -> [String; 2] {
         }
         State::SplitBrain(one, other) => {
             let role = cluster.leaders.first().map_or(Role::Leader, |(_, status)| status.role);
-            let role_name = summary.view().terminology().role(role);
+            let role_name = summary.view.terminology().role(role);
             one_sentence(format!("{one} and {other} both claim to be {role_name}."))
         }
         State::Unavailable(symptom) | State::Degraded(symptom) | State::Recovering(symptom) => {
@@ -302,7 +302,7 @@ fn explain_failover(summary: &RunSummary<'_>) -> Option<[String; 2]> {
         _ => String::new(),
     };
     Some([
-        format!("{leader} is the new {}.", summary.view().terminology().role(status.role)),
+        format!("{leader} is the new {}.", summary.view.terminology().role(status.role)),
         format!("Failover took {}.{detection}", format_duration(elected_at.since(fault.onset))),
     ])
 }

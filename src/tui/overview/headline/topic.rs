@@ -74,7 +74,7 @@ fn describe_report(summary: &RunSummary<'_>, shot: &Shot, report: &Report) -> Op
             format!("{name}: {nodes} timed out waiting for {awaited}")
         }
         TurningPointKind::Leads(role, epoch) => {
-            let terminology = summary.view().terminology();
+            let terminology = summary.view.terminology();
             let role_name = terminology.role(role);
             let epoch_name = terminology.epoch(epoch);
             if epoch_name.is_empty() {

@@ -83,7 +83,7 @@ pub(super) fn draw(
     let mut view = if let Some(whole) = PlacedSubgraph::whole(&state, rows.remaining) {
         whole
     } else {
-        let run = summary.view();
+        let run = summary.view;
         let instance = focused_instance(run.session, run.faults, selection, next_fault_target);
         let Some(focus) = service_of(instance.unwrap_or(Address::Node(1))) else { return };
         let caption_row = rows.top(u16::from(rows.remaining.height > 1));

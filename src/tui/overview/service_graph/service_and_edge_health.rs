@@ -13,7 +13,7 @@ use crate::lab::FaultStatus;
 use crate::lab::session::track_service_calls::{CallStats, Counts, Phase};
 use crate::lab::text::fault_descriptions;
 use crate::lab::trace_queries::service_traffic::{Flow, out_of_rotation};
-use crate::sim::{Address, CallFailure, NodeSnapshot, ProcessState, Utilisation};
+use crate::sim::{Address, CallFailure, ProcessState, Utilisation};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::RunView;
 
@@ -69,7 +69,7 @@ impl Instance {
     ) -> Instance {
         // The instances of a traffic source are clients, which have no process state.
         let node = if address.is_node() { run.snapshot.nodes.get(address.index()) } else { None };
-        let process = node.map(NodeSnapshot::process_state);
+        let process = node.map(|node| node.process_state);
         let phase = flow.instance(address).phase;
         // If several statuses apply, the first is shown.
         let status = if process == Some(ProcessState::Down) {
@@ -269,7 +269,7 @@ pub(super) struct GraphState {
 impl GraphState {
     pub fn read(summary: &RunSummary<'_>, flow: &Flow) -> GraphState {
         let count = flow.layout.services.len();
-        let services = (0..count).map(|index| Service::read(summary.view(), flow, index)).collect();
+        let services = (0..count).map(|index| Service::read(summary.view, flow, index)).collect();
         let mut state = GraphState { services, edges: Vec::new() };
 
         for (caller, service) in flow.layout.services.iter().enumerate() {

@@ -169,11 +169,6 @@ impl<'a> RunSummary<'a> {
         }
     }
 
-    /// Returns the view of the run that this summary was computed from.
-    pub(crate) const fn view(&self) -> &'a RunView<'a> {
-        self.view
-    }
-
     pub(crate) const fn session(&self) -> &'a Session {
         self.view.session
     }
@@ -234,16 +229,15 @@ impl<'a> RunSummary<'a> {
     pub fn current_leader(&self) -> Option<&'a NodeSnapshot> {
         let leaders = self.leaders();
         let first = *leaders.first()?;
-        let has_rival =
-            leaders.get(1).is_some_and(|next| next.status().epoch >= first.status().epoch);
-        let must_be_sole_leader = first.status().role.is_leader_or_primary();
+        let has_rival = leaders.get(1).is_some_and(|next| next.status.epoch >= first.status.epoch);
+        let must_be_sole_leader = first.status.role.is_leader_or_primary();
         if has_rival && must_be_sole_leader { None } else { Some(first) }
     }
 
     /// Returns the running candidate or pre-candidate with the highest epoch.
     pub fn candidate(&self) -> Option<&'a NodeSnapshot> {
         let candidates = self.snapshot().nodes.iter().filter(|node| is_running_candidate(node));
-        candidates.max_by_key(|node| node.status().epoch)
+        candidates.max_by_key(|node| node.status.epoch)
     }
 
     /// Describes the share of client requests that failed lately. Returns `None` if all succeeded
@@ -270,7 +264,7 @@ impl<'a> RunSummary<'a> {
     /// Returns whether the logs have diverged: two nodes hold different entries at the same log
     /// index.
     pub fn is_forked(&self) -> bool {
-        self.view().active_findings().iter().any(|finding| properties::is_divergence(finding))
+        self.view.active_findings.iter().any(|finding| properties::is_divergence(finding))
     }
 
     /// Formats a simulated time. A replay of a real incident uses the time of day, such as `16:30
@@ -286,7 +280,7 @@ impl<'a> RunSummary<'a> {
 }
 
 fn is_running_candidate(node: &NodeSnapshot) -> bool {
-    node.is_running() && matches!(node.status().role, Role::Candidate | Role::PreCandidate)
+    node.is_running() && matches!(node.status.role, Role::Candidate | Role::PreCandidate)
 }
 
 impl<'a> ShownFault<'a> {

@@ -26,8 +26,8 @@ pub struct Votes {
 
 /// Counts the votes of the candidate that is closest to winning the highest term.
 pub fn votes(summary: &RunSummary<'_>) -> Option<Votes> {
-    let epoch = summary.candidate()?.status().epoch;
-    let rivals = summary.snapshot().nodes.iter().filter(|node| node.status().epoch == epoch);
+    let epoch = summary.candidate()?.status.epoch;
+    let rivals = summary.snapshot().nodes.iter().filter(|node| node.status.epoch == epoch);
     let counted = rivals.filter_map(|node| votes_for(summary, node)).take(CANDIDATES_MAX);
     counted.max_by_key(|votes| votes.have)
 }
@@ -69,7 +69,7 @@ pub fn next_to_ask(summary: &RunSummary<'_>) -> Option<(Address, Span)> {
     nodes
         .iter()
         // Non-voting members do not start elections.
-        .filter(|node| node.is_running() && node.status().role != Role::Listener)
+        .filter(|node| node.is_running() && node.status.role != Role::Listener)
         .filter_map(|node| Some((node.address, time_to_election(summary, node.address)?)))
         .min_by_key(|(_, time_left)| *time_left)
 }

@@ -31,9 +31,9 @@ const TERMS_MIN_WIDTH: usize = 21;
 /// Returns the length of a node's log, without a stale leader's uncommitted entries. A leader of an
 /// old term can go on appending, but only what it has committed is sure to last.
 pub(super) fn effective_length(node: &NodeSnapshot, leader: Option<&NodeSnapshot>) -> u64 {
-    let status = node.status();
+    let status = node.status;
     let is_stale = claims_sole_leadership(node)
-        && leader.is_some_and(|leader| leader.status().epoch > status.epoch);
+        && leader.is_some_and(|leader| leader.status.epoch > status.epoch);
     if is_stale { status.decided } else { status.length }
 }
 
@@ -43,18 +43,18 @@ pub(super) fn reference_length(nodes: &[NodeSnapshot], leader: Option<&NodeSnaps
     if let Some(leader) = leader
         && claims_sole_leadership(leader)
     {
-        return leader.status().length;
+        return leader.status.length;
     }
     let lengths = nodes.iter().map(|node| {
         let is_rival = node.is_running() && claims_sole_leadership(node);
-        if is_rival { node.status().decided } else { node.status().length }
+        if is_rival { node.status.decided } else { node.status.length }
     });
     lengths.max().unwrap_or(0)
 }
 
 /// Returns whether a node has a role that only one node may have at a time.
 const fn claims_sole_leadership(node: &NodeSnapshot) -> bool {
-    node.status().role.is_leader_or_primary()
+    node.status.role.is_leader_or_primary()
 }
 
 impl NodeCards<'_> {
@@ -65,7 +65,7 @@ impl NodeCards<'_> {
         if name.is_empty() {
             return None;
         }
-        let length = node.status().length;
+        let length = node.status.length;
         let length_text = length.to_string();
         let mut line = vec![(StyleRole::Muted, format!("{name} "))];
         if !self.run.session.facts().replicates_log {
@@ -92,7 +92,7 @@ impl NodeCards<'_> {
             line.push(if index > length {
                 (StyleRole::Border, "·".to_owned())
             } else {
-                entry_glyph(node, index <= node.status().decided)
+                entry_glyph(node, index <= node.status.decided)
             });
         }
         line.push(right_aligned(&line, &length_text, room, length_style(node, behind))?);
@@ -103,7 +103,7 @@ impl NodeCards<'_> {
     /// term. Returns `None` if they do not fit, or if there is only one term.
     pub(super) fn log_with_terms(&self, node: &NodeSnapshot, room: usize) -> Option<[Spans; 2]> {
         let session = self.run.session;
-        let length = node.status().length;
+        let length = node.status.length;
         let has_stale_entries = effective_length(node, self.leader) != length;
         if room < TERMS_MIN_WIDTH || has_stale_entries || !session.facts().replicates_log {
             return None;
@@ -148,7 +148,7 @@ fn far_behind_line(node: &NodeSnapshot, behind: u64, room: usize) -> Option<Span
     let wordings = [
         format!("log {behind} entries behind"),
         format!("log {behind} behind"),
-        format!("log {}", node.status().length),
+        format!("log {}", node.status.length),
     ];
     let style = if node.is_running() { StyleRole::Error } else { StyleRole::Muted };
     first_fitting(&wordings.each_ref().map(String::as_str), room, style)

@@ -69,9 +69,9 @@ impl<'a> NodeCards<'a> {
         options: &ViewOptions<'_>,
         target: Option<Address>,
     ) -> NodeCards<'a> {
-        let run = summary.view();
+        let run = summary.view;
         let leader = summary.current_leader();
-        let is_question_open = options.is_question_open();
+        let is_question_open = options.has_open_question;
         NodeCards {
             summary,
             run,
@@ -148,7 +148,7 @@ impl<'a> NodeCards<'a> {
             border: (role.border, border_style),
             name: (name_style, node.address.to_string()),
             role: (role_style_or(StyleRole::Text), role.wordings),
-            epoch: self.run.terminology().epoch(node.status().epoch),
+            epoch: self.run.terminology().epoch(node.status.epoch),
             zone: self.zone_label(node),
             ..Card::new(String::new(), size)
         }
@@ -169,7 +169,7 @@ impl<'a> NodeCards<'a> {
         let name = node.address.to_string();
         let style =
             if self.target == Some(node.address) { StyleRole::Selection } else { StyleRole::Title };
-        let symbol = match node.process_state() {
+        let symbol = match node.process_state {
             ProcessState::Down => '╳',
             ProcessState::Paused => '‖',
             ProcessState::Up if self.is_faulty(node) => '!',
@@ -184,7 +184,7 @@ impl<'a> NodeCards<'a> {
         let terminology = self.run.terminology();
         let nodes = self.run.snapshot.nodes.iter();
         let titles =
-            nodes.map(|node| format!("{} {}", node.address, terminology.role(node.status().role)));
+            nodes.map(|node| format!("{} {}", node.address, terminology.role(node.status.role)));
         titles.map(|title| title.width() as u16).max().unwrap_or(0)
     }
 

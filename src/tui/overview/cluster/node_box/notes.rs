@@ -107,7 +107,7 @@ impl NodeCards<'_> {
         if !node.is_running() || self.has_facts() {
             return None;
         }
-        let is_in_doubt = self.run.active_findings().iter().any(|finding| {
+        let is_in_doubt = self.run.active_findings.iter().any(|finding| {
             finding.property == "in doubt" && finding.subject == Subject::Node(node.address)
         });
         if is_in_doubt { first_fitting(&["in doubt"], room, StyleRole::Error) } else { None }
@@ -126,9 +126,9 @@ impl NodeCards<'_> {
     /// Gives the last role of a crashed or paused node, or the old leader that a follower still
     /// follows.
     fn outdated_role(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let role = node.status().role;
+        let role = node.status.role;
         let name = self.run.terminology().role(role);
-        match node.process_state() {
+        match node.process_state {
             ProcessState::Down if role.is_leading() => {
                 first_fitting(&[&format!("was {name}")], room, StyleRole::Muted)
             }
@@ -144,9 +144,9 @@ impl NodeCards<'_> {
     }
 
     fn followed_old_leader(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
-        let followed = node.status().leader?;
+        let followed = node.status.leader?;
         let current = self.leader?.address;
-        if node.status().role != Role::Follower || followed == current || followed == node.address {
+        if node.status.role != Role::Follower || followed == current || followed == node.address {
             return None;
         }
         let short = format!("follows {followed}");

@@ -39,7 +39,7 @@ impl NodeCards<'_> {
             style: StyleRole::Active,
             wordings: vec![word.to_owned()],
         };
-        match node.process_state() {
+        match node.process_state {
             ProcessState::Down => return not_running("CRASHED"),
             ProcessState::Paused => return not_running("PAUSED"),
             ProcessState::Up => {}
@@ -84,7 +84,7 @@ impl NodeCards<'_> {
         match latest_proposer {
             Some(proposer) if proposer == node.address => Role::Proposer,
             Some(_) => Role::Validator,
-            None => node.status().role,
+            None => node.status.role,
         }
     }
 }

@@ -74,7 +74,7 @@ impl NodeCards<'_> {
         lines.extend(self.votes(node, room).or_else(|| self.awaited_timer_bar(node, room)));
         let facts = diagram.facts(node.address);
         lines.extend(
-            facts.iter().filter_map(|fact| fact_line(fact, room + PADDING, node.process_state())),
+            facts.iter().filter_map(|fact| fact_line(fact, room + PADDING, node.process_state)),
         );
         lines.truncate(rows);
         lines
@@ -108,7 +108,7 @@ impl NodeCards<'_> {
     /// node is past the first epoch, the log comes first.
     pub(super) fn epoch_and_log_length(&self, node: &NodeSnapshot) -> Vec<Spans> {
         let mut parts = Vec::new();
-        let epoch = self.run.terminology().epoch(node.status().epoch);
+        let epoch = self.run.terminology().epoch(node.status.epoch);
         if !epoch.is_empty() {
             parts.push(epoch);
         }
@@ -116,7 +116,7 @@ impl NodeCards<'_> {
             parts.push(format!("log {}", log::effective_length(node, self.leader)));
         }
 
-        let is_first_epoch = self.run.snapshot.nodes.iter().all(|other| other.status().epoch <= 1);
+        let is_first_epoch = self.run.snapshot.nodes.iter().all(|other| other.status.epoch <= 1);
         if is_first_epoch {
             parts.reverse();
         }

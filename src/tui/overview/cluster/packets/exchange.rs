@@ -85,7 +85,7 @@ impl Exchange {
             is_outgoing: self.is_outgoing,
             is_all_impaired: self.is_all_impaired(),
             is_hub_selected: frame.target == Some(self.hub),
-            is_hub_leader: hub.is_some_and(|node| node.status().role.is_leading()),
+            is_hub_leader: hub.is_some_and(|node| node.status.role.is_leading()),
             detector_hub: is_failure_detector.then_some(Reverse(self.hub)),
             last_sent_at: self.messages.iter().map(|message| message.path.sent_at).max(),
         }
