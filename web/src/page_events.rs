@@ -9,7 +9,7 @@ use faultlab::tui::app::{controllers, draw, touch_buttons};
 use faultlab::tui::export::html;
 use faultlab::tui::export::svg::ExportPalette;
 use faultlab::tui::home::user_lessons::in_a_line;
-use faultlab::tui::input::{Code, Event, Modifiers, Key, Mouse};
+use faultlab::tui::input::{Code, Event, Key, Modifiers, Mouse};
 use faultlab::tui::screen_context::startup_options::Start;
 use faultlab::tui::screen_context::{OpenScreen, builtin_content};
 use faultlab::tui::{State, app};
@@ -141,16 +141,16 @@ impl Page {
             Request::Key { name, shift } => {
                 // Shift is the only modifier passed to the TUI. Key presses with any other modifier
                 // are left to the browser.
-                let held = Modifiers { shift, ..Modifiers::NONE };
-                self.input(code(&name).map(|code| Key { code, held }));
+                let modifiers = Modifiers { shift, ..Modifiers::NONE };
+                self.input(code(&name).map(|code| Key { code, modifiers }));
             }
-            Request::Button(key) => self.input(Button::pressed(&key)),
+            Request::Button(key) => self.input(Button::parse_key(&key)),
             Request::Press(x, y) => {
                 self.input(Some(Event::Mouse(Mouse::Press, Position::new(x, y))));
             }
             Request::Wheel { up, at: (x, y) } => {
-                let does = if up { Mouse::ScrollUp } else { Mouse::ScrollDown };
-                self.input(Some(Event::Mouse(does, Position::new(x, y))));
+                let action = if up { Mouse::ScrollUp } else { Mouse::ScrollDown };
+                self.input(Some(Event::Mouse(action, Position::new(x, y))));
             }
             Request::Paste(text) => self.input(Some(Event::Paste(text))),
             Request::Resize(columns, rows) => self.resize(columns, rows),
@@ -181,18 +181,19 @@ impl Page {
         let Some(event) = event else { return };
         app::input(&mut self.state, event);
         self.state.suspend = false;
-        if self.state.show.is_some() {
+        if self.state.presenter.is_some() {
             // During a talk, turn a quit request into a confirmation prompt.
-            app::ends(&mut self.state);
+            app::should_exit(&mut self.state);
         }
         if std::mem::take(&mut self.state.quit) {
             // A web page cannot quit, so go to the home screen instead. The run stays open and
             // nothing is lost, so the user is not asked to confirm.
-            if self.state.place == OpenScreen::Home {
-                self.state.say("this is the home screen; close the tab to quit");
+            if self.state.open_screen == OpenScreen::Home {
+                self.state.show_toast("this is the home screen; close the tab to quit");
             }
-            (self.state.over, self.state.show, self.state.at_once) = (None, None, false);
-            self.state.place = OpenScreen::Home;
+            (self.state.overlay, self.state.presenter, self.state.skips_confirmation) =
+                (None, None, false);
+            self.state.open_screen = OpenScreen::Home;
         }
     }
 
@@ -248,7 +249,11 @@ impl Page {
             return;
         }
         let began = super::browser::now();
-        let work = if self.state.only_asks() { ANALYSIS_BUDGET_MS } else { FRAME_BUDGET_MS };
+        let work = if self.state.is_computing_while_paused() {
+            ANALYSIS_BUDGET_MS
+        } else {
+            FRAME_BUDGET_MS
+        };
         let real = passed.clamp(0.0, CATCH_UP_MAX_MS) * 1_000.0;
         app::tick(&mut self.state, real as u64, &mut || super::browser::now() - began >= work);
     }
@@ -269,7 +274,7 @@ impl Page {
         let changed = changed.map(|(k, row)| (k, row.clone())).collect();
         let buttons = touch_buttons::of(state);
         let are_new = buttons != self.buttons;
-        let shared = match &state.over {
+        let shared = match &state.overlay {
             Some(Overlay::Share(shared)) => Some(shared.token.clone()),
             _ => None,
         };
@@ -281,11 +286,11 @@ impl Page {
             busy: state.is_busy(),
             cursor: state.drawn.cursor.map(|at| (at.x, at.y)),
             tab: needs_tab(state),
-            talk: state.show.is_some(),
+            talk: state.presenter.is_some(),
             unsaved: state.has_unsaved_run(),
             says: draw::aloud(state),
             buttons: are_new.then(|| {
-                buttons.iter().map(|button| (button.key.clone(), button.does.clone())).collect()
+                buttons.iter().map(|button| (button.key.clone(), button.label.clone())).collect()
             }),
             word: shared,
             keep: storage::take_unsaved_progress(),
@@ -330,8 +335,9 @@ fn code(name: &str) -> Option<Code> {
 /// Tab turns the page of an explanation, completes a name in the search, and selects a pane. Esc
 /// leaves each of these, so the keyboard is never trapped in the lab.
 fn needs_tab(state: &State) -> bool {
-    if matches!(state.over, Some(Overlay::Why | Overlay::Palette(_))) {
+    if matches!(state.overlay, Some(Overlay::Why | Overlay::Palette(_))) {
         return true;
     }
-    state.place == OpenScreen::Lab && state.lab.as_ref().is_some_and(|lab| lab.details)
+    state.open_screen == OpenScreen::Lab
+        && state.lab.as_ref().is_some_and(|lab| lab.shows_detail_panes)
 }

@@ -8,7 +8,7 @@ use faultlab::lab::replay::Replay;
 use faultlab::lessons::{LessonProgress, Progress};
 use faultlab::tui::screen_context::builtin_content;
 use faultlab::tui::screen_context::startup_options::{
-    EntryKind, HomeEntry, Options, OwnLesson, Shared, Start,
+    EntryKind, HomeEntry, Options, Shared, Start, UserLessonFile,
 };
 
 /// The text that the share dialog shows in place of a file name, since the web build shares a run
@@ -24,7 +24,7 @@ struct Storage {
     is_dirty: bool,
     /// Current date in days since 1970.
     today: u32,
-    lessons: Vec<OwnLesson>,
+    lessons: Vec<UserLessonFile>,
 }
 
 thread_local! {
@@ -34,20 +34,20 @@ thread_local! {
 /// Returns the TUI options for the web build.
 pub fn options() -> Options {
     Options {
-        listing: || STORAGE.with_borrow(listed),
+        list_home_entries: || STORAGE.with_borrow(listed),
         open,
         share,
-        kept: |lesson| {
+        load_progress: |lesson| {
             let known =
                 STORAGE.with_borrow(|storage| storage.progress.lessons.get(lesson).cloned());
             Ok(known.unwrap_or_default())
         },
-        keep: |lesson, progress| {
+        save_progress: |lesson, progress| {
             STORAGE.with_borrow_mut(|storage| save_progress(storage, lesson, progress));
             Ok(())
         },
         today: || STORAGE.with_borrow(|storage| storage.today),
-        read_own: |_| STORAGE.with_borrow(|storage| storage.lessons.clone()),
+        read_user_lessons: |_| STORAGE.with_borrow(|storage| storage.lessons.clone()),
         ..Options::default()
     }
 }
@@ -99,6 +99,6 @@ pub fn take_unsaved_progress() -> Option<String> {
 pub fn put_lesson(name: &str, text: String) {
     STORAGE.with_borrow_mut(|storage| {
         storage.lessons.retain(|lesson| lesson.name != name);
-        storage.lessons.push(OwnLesson { name: name.to_owned(), text: Ok(text) });
+        storage.lessons.push(UserLessonFile { name: name.to_owned(), text: Ok(text) });
     });
 }
