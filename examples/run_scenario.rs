@@ -25,7 +25,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     session.advance_to(end, u64::MAX);
 
     for verdict in session.verdicts() {
-        println!("  {:<9} {}", verdict.state.name(), verdict.property);
+        println!("  {:<9} {}", verdict.state.word(), verdict.property);
     }
     let mut findings = session.signals().filter_map(Signal::raised);
     if let Some(finding) = findings.find(|finding| finding.grade != Severity::Deviation) {

@@ -241,8 +241,7 @@ fn best_containment<'a>(
     let mut candidates = Vec::new();
     for event in events.iter().filter(|event| event.faults.contains(&fault)) {
         let Some(record) = session.record(event.containment.at) else { continue };
-        // Either a node reported that it contained an error, or a quorum masked a dropped
-        // (`Withheld`) message.
+        // Either a node reported that it contained an error, or a quorum masked a dropped message.
         let shows_containment = matches!(
             record.what,
             EventKind::Noted(ProtocolEvent::Contained { .. }) | EventKind::Dropped { .. }

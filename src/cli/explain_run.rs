@@ -270,7 +270,8 @@ pub fn involved_faults(session: &Session, chains: &[ExplainedChain]) -> BTreeSet
 
     let mut involved = all_blamed_faults(chains);
     for (fault, _) in session.faults() {
-        // `OwnSetting` is the configuration fault that sets a switch differently on some nodes.
+        // `DivergentSetting` is the configuration fault that sets a switch differently on some
+        // nodes.
         if let FaultSpec::DivergentSetting { switch: Some(switch), on: Some(true), .. } =
             &fault.spec
             && let Some(mechanism) = mechanisms::of_switch(switch)

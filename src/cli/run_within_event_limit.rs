@@ -1,4 +1,4 @@
-//! Refuses a run that would exceed the limit of `MOVES_MAX` events, before a command simulates it.
+//! Refuses a run that would exceed the event limit, before a command simulates it.
 //!
 //! [`require_all_within_limit`] tries the cheapest test first: the number of requests, then a
 //! forecast from samples, and only then an exact count. The other `require_…_within_limit`

@@ -75,27 +75,6 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
 /// Validates the fields that say which nodes a fault affects.
 fn check_targets(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
     match spec {
-        FaultSpec::CrashStop { node }
-        | FaultSpec::CrashRecovery { node, .. }
-        | FaultSpec::Kill { node, .. }
-        | FaultSpec::Errors { node, .. }
-        | FaultSpec::ForgetfulDisk { node, .. }
-        | FaultSpec::SendOmission { node, .. }
-        | FaultSpec::ReceiveOmission { node, .. }
-        | FaultSpec::Slow { node, .. }
-        | FaultSpec::Pause { node, .. }
-        | FaultSpec::ClockStep { node, .. }
-        | FaultSpec::ClockDrift { node, .. }
-        | FaultSpec::EarlyAnswer { node }
-        | FaultSpec::SlowDisk { node, .. }
-        | FaultSpec::FrozenDisk { node }
-        | FaultSpec::FullDisk { node }
-        | FaultSpec::Gray { node, .. }
-        | FaultSpec::Leak { node, .. }
-        | FaultSpec::GrayLink { node, .. }
-        | FaultSpec::GrayContent { node, .. }
-        | FaultSpec::FlipBit { node, .. }
-        | FaultSpec::FaultyCore { node, .. } => check_target("node", node, nodes),
         FaultSpec::Replay { nodes: target, .. }
         | FaultSpec::Config { nodes: target, .. }
         | FaultSpec::DivergentSetting { nodes: target, .. }
@@ -117,10 +96,8 @@ fn check_targets(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
         }
         FaultSpec::Correlated { name, of, .. } => check_domain(name.as_deref(), of.as_ref(), nodes),
         FaultSpec::Partition { kind, isolate } => check_partition(*kind, isolate, nodes),
-        FaultSpec::Surge { .. }
-        | FaultSpec::Burst { .. }
-        | FaultSpec::After { .. }
-        | FaultSpec::Scripted { .. } => Ok(()),
+        FaultSpec::After { .. } | FaultSpec::Scripted { .. } => Ok(()),
+        _ => check_optional_target("node", spec.target(), nodes),
     }
 }
 

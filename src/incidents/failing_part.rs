@@ -1,6 +1,4 @@
 //! Chooses the service to preselect when the user leaves an incident's playback for the lab.
-//!
-//! A service graph calls its services `parts`, and a service's instances its `copies`.
 
 use crate::faults::FaultSpec;
 use crate::lab::session::service_samples::State;

@@ -3,9 +3,6 @@
 //! A gauge is a quantity that an incident file asks to measure, such as a client's success rate. A
 //! sample holds every service's counters for one simulated second. A gauge is either a count, read
 //! from a single sample, or a ratio of two counts, each summed over the last `gauge.over` samples.
-//!
-//! In the service graph, `parts` are the services, `copies` a service's number of instances and
-//! `needs` its dependencies. `place` returns the index of a name.
 
 use super::format::{Gauge, Measure};
 use crate::lab::session::service_samples::{Sample, Samples, Service, State};

@@ -205,7 +205,7 @@ pub enum State {
 
 impl State {
     /// Returns the state's name in lowercase.
-    pub const fn name(self) -> &'static str {
+    pub const fn word(self) -> &'static str {
         match self {
             State::Held => "held",
             State::Violated => "violated",
@@ -241,7 +241,7 @@ impl Verdict {
 
     /// Returns the name of the state, or `interrupted` for a stall that ended.
     pub fn name(&self) -> &'static str {
-        if self.is_interrupted() { "interrupted" } else { self.state.name() }
+        if self.is_interrupted() { "interrupted" } else { self.state.word() }
     }
 }
 

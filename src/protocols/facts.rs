@@ -366,11 +366,7 @@ impl ProtocolSpec {
                 primary_backup::facts::quorum(spec, nodes, switches)
             }
             ProtocolSpec::Pbft(_) => pbft::facts::quorum(nodes),
-            ProtocolSpec::Generals(_)
-            | ProtocolSpec::PhiAccrual(_)
-            | ProtocolSpec::Gossip(_)
-            | ProtocolSpec::Swim(_)
-            | ProtocolSpec::Mesh(_) => return None,
+            _ => return None,
         })
     }
 }

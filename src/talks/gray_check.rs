@@ -54,8 +54,8 @@ fn was_any_node_reported(session: &Session) -> bool {
     let truth = session.oracles().truth();
     let health = truth.observed_health();
     let now = session.clock();
-    // `ill` is the current report. `Alarm` and `Detected` are the two states in which the health
-    // check reports the node, while users see it as healthy and as unhealthy respectively.
+    // `is_unhealthy` is the current report. `Alarm` and `Detected` are the two states in which the
+    // health check reports the node, while users see it as healthy and as unhealthy respectively.
     truth.members().flat_map(|(node, _)| health.of(node)).any(|(_, observed)| {
         observed.is_unhealthy
             || observed.time_in(Cell::Alarm, now) > Span::ZERO

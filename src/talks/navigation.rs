@@ -6,9 +6,9 @@
 //! | Stop | The audience sees |
 //! |---|---|
 //! | `TITLE` | The title slide |
-//! | `step_end(0)` | The end of the first slide |
-//! | `step_start(1)` | The question of the second slide |
-//! | `step_end(1)` | The end of the second slide, with the answer |
+//! | `slide_end(0)` | The end of the first slide |
+//! | `slide_start(1)` | The question of the second slide |
+//! | `slide_end(1)` | The end of the second slide, with the answer |
 
 use super::Talk;
 use crate::lab::Session;

@@ -170,7 +170,6 @@ impl Cluster {
                     self.leader = Some(tenure);
                 }
             }
-            // `Taken` reports an exhausted connection pool, and `Relieved` the end of an overload.
             ProtocolEvent::Overloaded { .. } | ProtocolEvent::PoolExhausted { .. } => {
                 self.overloaded.insert(node);
             }

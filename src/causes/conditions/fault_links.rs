@@ -52,7 +52,7 @@ fn shows_primitive(fact: &Fact, primitive: &FaultPrimitive) -> bool {
             K::Decided { kind: decision, .. } => is_at_target && depends_on_clock(*decision),
             _ => false,
         },
-        // Each of these can make a crash lose writes. `Early` replies before the fsync.
+        // Each of these can make a crash lose writes. `ReplyBeforeFsync` replies before the fsync.
         P::Disk { .. }
         | P::ReplyBeforeFsync { .. }
         | P::Setting { setting: Setting::Flush { .. }, .. } => {
@@ -61,7 +61,8 @@ fn shows_primitive(fact: &Fact, primitive: &FaultPrimitive) -> bool {
         P::Setting { setting: Setting::Timers { .. }, .. } => {
             is_at_target && matches!(kind, K::Decided { kind: D::TimesOut(..), .. })
         }
-        // `Turn` overrides a protocol setting at its targets, which shows in their decisions.
+        // `OverrideSwitch` overrides a protocol setting at its targets, which shows in their
+        // decisions.
         P::OverrideSwitch { .. } => is_at_target && matches!(kind, K::Decided { .. }),
         P::Link { .. } | P::Omit { .. } => shows_network_fault(fact, primitive),
         _ => shows_node_fault(fact, primitive),

@@ -153,8 +153,8 @@ impl NodeMeters {
         }
 
         // If the workers spent at least half of their time on their own work, that work is the
-        // bottleneck. Otherwise they were waiting for a dependency, unless the instance has none
-        // (no `needs`) or a fault has slowed it down.
+        // bottleneck. Otherwise they were waiting for a dependency, unless the instance has none or
+        // a fault has slowed it down.
         let working_time = u64::from(rates.handled) * service.mean_service_time().0;
         let available_time = u64::from(service.spec.workers) * SECOND.0;
         let is_mostly_working = working_time * 2 >= available_time;
@@ -232,8 +232,8 @@ impl Throughput {
 
         let Some(node) = record.who else { return };
         match &record.what {
-            // Count a message as an arrival when it is sent. Take that back if it is dropped
-            // (`Withheld`) for any reason but the recipient's load.
+            // Count a message as an arrival when it is sent. Take that back if it is dropped for
+            // any reason but the recipient's load.
             EventKind::Sent { to, detail } => self.count(*to, detail, Meter::add_arrival),
             EventKind::Dropped { detail, why: reason, .. } if !is_due_to_load(*reason) => {
                 self.count(node, detail, Meter::cancel_arrival);
@@ -279,7 +279,7 @@ impl Throughput {
         let graph = self.graph.as_ref()?;
         let queue = graph.service_of(instance)?;
         let consumer = &graph.services[*queue.dependencies.first()?];
-        // The workers of the consumer service are shared among the queue's instances (`copies`).
+        // The workers of the consumer service are shared among the queue's instances.
         let all_workers = consumer.spec.workers * u32::from(consumer.min_instances);
         let workers = all_workers / u32::from(queue.spec.replicas);
         let limit = queue.spec.message_queue.as_ref()?.max_in_flight;

@@ -43,8 +43,8 @@ fn placement_containment(
     domain: Domain,
     nodes: u16,
 ) -> Option<ContainmentEvent> {
-    // Find the record at which the fault was first applied (`Pulled`). Its primitive, which
-    // `applied_primitive` returns, lists the nodes that the domain resolved to.
+    // Find the record at which the fault was first applied (`PrimitiveApplied`). Its primitive,
+    // which `applied_primitive` returns, lists the nodes that the domain resolved to.
     let application = trace.applied_primitives().into_iter().find(
         |record| matches!(record.what, EventKind::PrimitiveApplied { fault: applied, .. } if applied == fault),
     )?;
@@ -70,7 +70,7 @@ fn placement_containment(
 fn first_response_after(trace: &dyn Memory, index: &Index, fault: EventId) -> Option<EventId> {
     let is_response =
         |record: &Record| matches!(record.what, EventKind::Client(ClientReport::Returned { .. }));
-    // `calls` holds the records of each request, from its start to its end.
+    // `request_records` holds the records of each request, from its start to its end.
     index
         .request_records
         .iter()

@@ -147,7 +147,7 @@ fn fault_behind(session: &Session, index: &Index, cause: EventId) -> Option<Faul
     if let Some(fault) = index.fault_records.get(&cause) {
         return Some(*fault);
     }
-    // A `Life` record is a change of process state.
+    // A `StateChanged` record is a change of process state.
     let stop =
         session.record(cause).filter(|record| matches!(record.what, EventKind::StateChanged(_)))?;
     if let Some(fault) = cited_fault(stop, index) {

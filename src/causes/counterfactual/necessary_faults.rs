@@ -9,7 +9,7 @@
 //! The code is written as if rerun results were available immediately. If one is missing, it
 //! returns early and is called again later. Results are cached, so no rerun is repeated.
 //!
-//! A rerun's result is a `Shows`, which is ordered `Nothing < Alike < Exactly`. So
+//! A rerun's result is a `Reproduction`, which is ordered `Nothing < Alike < Exactly`. So
 //! `rerun_without(faults)? >= with_all_faults` means that the finding recurs without `faults` as
 //! closely as in an unchanged rerun.
 
@@ -177,7 +177,7 @@ fn minimal_set(
 
 /// Returns the match needed to rule out a fault as a cause, that is, how closely a rerun without
 /// the fault must reproduce the finding. A fault that the trace links strongly to the finding needs
-/// `level`. A weakly linked one needs at most `Shows::Alike` (a similar finding).
+/// `level`. A weakly linked one needs at most `Reproduction::Alike` (a similar finding).
 fn required_match(strength: Strength, level: Reproduction) -> Reproduction {
     match strength {
         Strength::Strong => level,

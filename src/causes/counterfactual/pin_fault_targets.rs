@@ -62,7 +62,7 @@ fn pin_plan(plan: &Plan, injected_at: Instant, applied: &[AppliedStep]) -> Plan 
         steps.push((StartCondition::After(delay), step.primitive.clone()));
     }
     if plan.bake_time.is_some() {
-        // A plan with a `guard` is a staged rollout, which halts at an unhealthy node. Keep the
+        // A plan with a `bake_time` is a staged rollout, which halts at an unhealthy node. Keep the
         // steps that were never applied, because the rollout may get further in a rerun.
         steps.extend(plan.steps.iter().skip(applied.len()).cloned());
     }
@@ -75,7 +75,7 @@ fn planned_delays(plan: &Plan) -> Vec<Span> {
     for (start, _) in &plan.steps {
         let StartCondition::After(delay) = *start else { continue };
         delays.push(delay);
-        // The follow-ups (`then`) of a single step are timed from that step.
+        // The follow-ups of a single step are timed from that step.
         if plan.steps.len() == 1 {
             delays.extend(
                 plan.follow_ups.iter().map(|(follow_up_delay, _)| delay + *follow_up_delay),

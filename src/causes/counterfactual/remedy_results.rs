@@ -32,8 +32,8 @@ impl Remedies {
         let mut remedies: Vec<Remedy> =
             (0..self.candidates.len()).filter_map(|index| self.remedy(chain, index)).collect();
         let fixes = self.fixes(chain);
-        // Within each outcome, put the reported fixes first. Sort the others by `price`, which is
-        // the weighted number of failures that remain.
+        // Within each outcome, put the reported fixes first. Sort the others by `failure_score`,
+        // which is the weighted number of failures that remain.
         remedies.sort_by_key(|remedy| {
             let position = fixes.iter().position(|fix| fix.change == remedy.change);
             (remedy.outcome, position.unwrap_or(FIXES_MAX), remedy.failure_score)

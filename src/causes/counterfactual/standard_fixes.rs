@@ -5,9 +5,7 @@
 //! learn the usual remedy for the error that the explanation names. So these changes are always
 //! tried, and are listed if reruns confirm them.
 //!
-//! A fix is built as the text of a setting, such as `api.db.pool_timeout = 50ms`. In a
-//! `ServiceGraph`, `parts` are the services, `needs` their dependencies, and `copies` their
-//! instances.
+//! A fix is built as the text of a setting, such as `api.db.pool_timeout = 50ms`.
 
 use std::collections::BTreeSet;
 

@@ -6,8 +6,8 @@
 //! A record lists its causes in `because`. The first is the event that it continues: the send of a
 //! delivered or dropped message, or the event that started a timer. The others influenced it.
 //!
-//! In the trace, `Fired` is a timer's expiry, `Withheld` a dropped message, `Saved` a disk write,
-//! `Noted` an event that a protocol reports, and `Life` a crash, pause, restart or resumption.
+//! In the trace, `Fired` is a timer's expiry, `Saved` a disk write, `Noted` an event that a
+//! protocol reports, and `StateChanged` a crash, pause, restart or resumption.
 
 use smallvec::SmallVec;
 

@@ -279,7 +279,7 @@ impl Index {
     }
 
     /// Returns the last record of `node` before record `end` in the given per-node table, such
-    /// as `Index::boots`.
+    /// as `Index::restarts`.
     pub fn last_before(
         table: &BTreeMap<Address, Vec<EventId>>,
         node: Address,
@@ -291,7 +291,7 @@ impl Index {
     }
 
     /// Iterates, newest first, over the records of `node` in a per-node table such as
-    /// `Index::boots`. Yields only the records between time `since` and record `end`, inclusive.
+    /// `Index::restarts`. Yields only the records between time `since` and record `end`, inclusive.
     pub fn recent<'a>(
         table: &'a BTreeMap<Address, Vec<EventId>>,
         node: Address,

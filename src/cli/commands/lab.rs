@@ -52,7 +52,6 @@ pub fn start(args: &Args) -> Result<Start> {
 fn with_clock_stopped(start: Start) -> Start {
     let (scenario, seed, name) = match start {
         Start::Lab { scenario, seed, name } if !scenario.is_scripted() => (*scenario, seed, name),
-        // `Described` is a scenario file, which may also have what-ifs.
         Start::ScenarioFile { file, seed, name } if !file.scenario.is_scripted() => {
             (file.scenario, seed, name)
         }

@@ -71,8 +71,8 @@ fn describe_claims(results: &[Proved]) -> String {
     text
 }
 
-/// Formats a claim, such as "omission (`by`) can simulate crash (`of`)", with its explanation and
-/// its evidence below it.
+/// Formats a claim, such as "omission can simulate crash", with its explanation and its evidence
+/// below it.
 fn describe_result(result: &Proved) -> String {
     let warning = if result.holds { "" } else { "NOT CONFIRMED: " };
     let claim = format!(

@@ -318,7 +318,7 @@ fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
 /// Returns the first and the last position of a talk to record.
 fn talk_range(args: &Args, talk: &Talk) -> Result<RangeInclusive<TalkPosition>> {
     let end_of_step = TalkPosition::slide_end;
-    // With `--picture-only`, skip the title slide (`OPENS`) and start at the first step.
+    // With `--picture-only`, skip the title slide and start at the first step.
     let start = if args.picture_only { talk.numbered(1)? } else { TalkPosition::TITLE };
     if let Some(position) = &args.at {
         let step_index = position.step(talk)?.slide;

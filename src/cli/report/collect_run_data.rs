@@ -261,7 +261,6 @@ impl Measurements {
 
     /// Records that the simulator applied `primitive`, which is one of the effects of `fault`.
     fn observe_fault(&mut self, fault: FaultId, primitive: &FaultPrimitive, at: Instant) {
-        // `held` returns the nodes that the primitive targets.
         let targets = primitive.targets().unwrap_or_default();
         self.targets.entry(fault).or_default().extend(targets);
 

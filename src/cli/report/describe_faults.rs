@@ -116,7 +116,6 @@ impl<'a> InjectedFault<'a> {
             let _ = write!(text, ", until {ended}");
         }
         if !self.is_described_by_heading() {
-            // `broke` describes what the fault did, with its parameters.
             let parameters = fault_descriptions::describe_effect(self.session, &self.fault);
             let _ = write!(text, ": {parameters}");
         }

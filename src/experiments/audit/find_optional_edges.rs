@@ -63,8 +63,8 @@ pub(super) fn needs_service(layout: &ServiceGraph, group: RequestGroup, service:
     })
 }
 
-/// Iterates over the indices in `service.needs` of the dependencies that a request of type `kind`
-/// calls.
+/// Iterates over the indices in `service.dependencies` of the dependencies that a request of type
+/// `kind` calls.
 fn called_dependencies(service: &ResolvedService, kind: Kind) -> impl Iterator<Item = usize> {
     (0..service.dependencies.len())
         .filter(move |index| !service.calls_per_request(*index, kind).is_never())

@@ -94,7 +94,7 @@ impl CellResult {
             scenario: cell.name.clone(),
             title: cell.scenario.title.clone(),
             demand: cell.demand(),
-            verdict: scripted.state.name(),
+            verdict: scripted.state.word(),
             property: scripted.property,
             as_expected: scripted.as_expected,
             sweep: sweep.map(|sweep| SweepSummary::of(sweep, cell)),

@@ -221,7 +221,7 @@ impl Storm {
             },
             monitors: Vec::new(),
             // `call` is the service time per request. With `deadlines`, the service drops a request
-            // that has waited for longer than `patience`.
+            // that has waited for longer than `client_timeout`.
             service: Service {
                 request_time: Span(MICROS_PER_SECOND / self.capacity),
                 queue_capacity: QUEUE_CAPACITY,
@@ -237,9 +237,9 @@ impl Storm {
 
 /// A server that periodically sends a request to the service. To the simulator, it is a client.
 ///
-/// It uses three timers: `Next` for its next periodic request, `Patience` for the request timeout,
-/// and `Retry` for the end of a backoff. The last two carry a request's serial number, so that a
-/// timer for an earlier request is ignored.
+/// It uses three timers: `Next` for its next periodic request, `AttemptTimeout` for the request
+/// timeout, and `Retry` for the end of a backoff. The last two carry a request's serial number, so
+/// that a timer for an earlier request is ignored.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Server {
     me: Address,

@@ -166,7 +166,8 @@ pub(crate) fn plan(
         }
     }
     let observation_time = is_staged.then_some(interval.unwrap_or(WATCHED));
-    // With a `guard`, the simulator checks the changed nodes after that time, and may roll back.
+    // With a `bake_time`, the simulator checks the changed nodes after that time, and may roll
+    // back.
     Plan { steps, bake_time: observation_time, ..Plan::default() }
 }
 

@@ -346,8 +346,8 @@ fn new_fault<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
         return Some(State::Exposed);
     }
 
-    // A latent (`Dormant`) fault only has to last. One that has acted counts as tolerated only once
-    // a request has been served well after it began.
+    // A latent fault only has to last. One that has acted counts as tolerated only once a request
+    // has been served well after it began.
     let last_served = run.current.requests.last_served;
     let has_lasted_long_enough = match fault.status {
         FaultStatus::Latent => run.ago(fault.fault.at) > TOLERATED_AFTER,

@@ -460,8 +460,8 @@ pub fn hampers_disks(scenario: &Scenario) -> bool {
 pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) -> Plan {
     let mut plan =
         faults::plan(&resolve_service_graph::resolve_targets(scenario, fault), scenario.nodes);
-    // A `Turn` overrides a switch on some nodes. A file may call the switch by its display name, so
-    // convert that name to the id.
+    // A `OverrideSwitch` overrides a switch on some nodes. A file may call the switch by its
+    // display name, so convert that name to the id.
     for (_, primitive) in &mut plan.steps {
         if let FaultPrimitive::OverrideSwitch { switch: Some(switch), .. } = primitive {
             *switch = setting_id(switch).to_owned();

@@ -1,7 +1,7 @@
 //! The built-in scenarios, by name.
 //!
 //! To add one, put its file under `assets/scenarios`, and list it here in alphabetical order.
-//! `cargo test` then prints its line for `assets/scenarios/ids.txt`.
+//! `cargo test --lib ids::` then prints its line for `assets/scenarios/ids.txt`.
 //!
 //! Stored replays name a scenario by that id. So to change more than its title or comments, put its
 //! old text first in `FORMER`, count it in `revisions`, and add `@RELEASE` to its name in

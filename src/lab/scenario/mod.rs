@@ -437,8 +437,7 @@ impl Default for BoundsSpec {
     }
 }
 
-/// Parses and validates a scenario file. Its `what_if` field is validated but discarded; use
-/// `read_described` to keep it.
+/// Parses and validates a scenario file. Its `what_if` field is validated but discarded.
 ///
 /// # Errors
 /// Fails if the text is not a valid scenario, reporting the file, line, column, offending text and

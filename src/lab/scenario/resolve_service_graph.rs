@@ -1,9 +1,8 @@
 //! Scenario support for service graphs: instance names, fault targets, validation and clients.
 //!
-//! A service graph (`Mesh`) is a list of named `parts`. A part is either a service, whose instances
-//! are nodes, or a *traffic source*: a group of external users with a request rate (`calls`), which
-//! runs as one client. `is_outside` is true for a traffic source. A part's `needs` are its
-//! dependencies.
+//! A service graph (`Mesh`) is a list of named entries. Each is either a service, whose instances
+//! are nodes, or a *traffic source*: a group of external users with a request rate, which runs as
+//! one client.
 
 use std::cell::OnceCell;
 use std::ops::Range;
@@ -277,7 +276,8 @@ pub(super) fn unknown_target(
 }
 
 fn first_unresolved_name(fault: &FaultSpec) -> Option<String> {
-    // `aimed` serves only to visit every target. Its callback is an `Fn`, hence the cell.
+    // `with_resolved_targets` serves only to visit every target. Its callback is an `Fn`, hence the
+    // cell.
     let first = OnceCell::new();
     let _ = fault.clone().with_resolved_targets(|target| {
         if let Target::Named(unknown) = target {

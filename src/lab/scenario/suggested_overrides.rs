@@ -2,8 +2,7 @@
 //! sizes. Each is written in the syntax of `--set`, such as `api.db.timeout = 50ms`.
 //!
 //! New durations are given as percentages of the current one: `&[50, 400]` suggests half of it and
-//! four times it. In a service graph, `parts` are the services and the *traffic sources* (external
-//! users, for which `is_outside` is true), and a part's `needs` are its dependencies.
+//! four times it.
 //!
 //! The suggestions are only candidates: the caller reruns the scenario with each to see if it
 //! helps.

@@ -201,7 +201,7 @@ fn check_node_count(scenario: &Scenario) -> Checked {
     if let ProtocolSpec::Mesh(spec) = &scenario.protocol
         && spec.services.nodes() > NODES_MAX
     {
-        // An entry with a request rate (`calls`) is a traffic source, which has no instances.
+        // An entry with a request rate is a traffic source, which has no instances.
         let services = spec.services.iter().filter(|(_, service)| service.rate.is_none());
         let total: u64 = services.map(|(_, service)| u64::from(service.replicas)).sum();
         let message = format!("the services have {} instances in total", english::thousands(total));

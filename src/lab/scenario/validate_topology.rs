@@ -170,7 +170,7 @@ pub(crate) fn check_failure_domain(planned: &PlannedFault, scenario: &Scenario) 
     Err(Problem::at(&path, format!("`{name}` matches more than one {noun}"), expected))
 }
 
-/// Checks that the feature toggle named in an `OwnSetting` fault (configuration drift on some
+/// Checks that the feature toggle named in an `DivergentSetting` fault (configuration drift on some
 /// nodes) is defined by the protocol.
 pub(super) fn check_drifted_setting(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let FaultSpec::DivergentSetting { switch: Some(switch), .. } = planned.fault.inner() else {

@@ -137,8 +137,8 @@ impl Recorder {
                     self.messages.observe(instance, event, stamp);
                 }
             }
-            // Start the fault period when the fault takes effect (`Pulled`), not when it is
-            // injected. An injected fault may first wait for a trigger.
+            // Start the fault period when the fault takes effect (`PrimitiveApplied`), not when it
+            // is injected. An injected fault may first wait for a trigger.
             EventKind::PrimitiveApplied { fault, .. } if self.active_fault(fault).is_none() => {
                 self.faults.push(FaultEntry { fault, start: stamp, end: None });
                 self.cached_levels = Arc::default();

@@ -108,7 +108,8 @@ impl Activations {
 
     /// Reads a record of the step that `run` has just taken.
     pub fn observe(&mut self, record: &Record, run: &Driver) {
-        // A `Pulled` record applies a fault. The events that the fault touches cite that record.
+        // A `PrimitiveApplied` record applies a fault. The events that the fault touches cite that
+        // record.
         if let EventKind::PrimitiveApplied { fault, .. } = record.what
             && !self.first.contains_key(&fault)
         {

@@ -368,7 +368,7 @@ impl RequestLog {
 
     /// Logs `record` if it is the start or the timeout of a client's attempt.
     pub(crate) fn observe_attempt(&mut self, record: &Record) {
-        // `Patience` is the timer of one attempt. Its name does not depend on the serial number.
+        // The timer's name does not depend on the serial number.
         const TIMER: &str = ClientTimer::AttemptTimeout { serial: 0 }.name();
         let Some(Address::Client(_)) = record.who else { return };
         let event = match record.what {

@@ -385,7 +385,7 @@ impl Meter {
     /// once, by the result of its first attempt.
     fn count_client_report(&mut self, client: Address, report: &ClientReport) {
         let services = &self.layout.services;
-        // Find the service that this client stands for. `copies` lists a service's addresses.
+        // Find the service that this client stands for.
         let index = services.iter().position(|service| service.instances().next() == Some(client));
         let Some(index) = index else { return };
         let counts = &mut self.current.services[index];

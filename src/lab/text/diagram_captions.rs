@@ -48,7 +48,6 @@ fn protocol_event(address: Address, event: &ProtocolEvent) -> Option<String> {
         ProtocolEvent::Role { role: Role::Candidate, .. } => {
             format!("{address} becomes a candidate")
         }
-        // `is_alone` is true for a leader or a primary.
         ProtocolEvent::Role { role, .. } if !role.is_leader_or_primary() => {
             format!("{address} steps down")
         }

@@ -233,7 +233,7 @@ pub fn fault(session: &Session, fault: &Fault) -> String {
     } else {
         Target::Nodes(nodes.to_vec())
     };
-    // `aimed` replaces each target for which the closure returns `Some`.
+    // `with_resolved_targets` replaces each target for which the closure returns `Some`.
     let resolved = fault
         .spec
         .clone()

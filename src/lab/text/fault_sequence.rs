@@ -111,7 +111,7 @@ pub(crate) fn observed_titles(session: &Session, fault: &Fault) -> FaultTitles {
 }
 
 /// Describes what a fault does in the present tense: `n1 crashes`. Falls back on the standard
-/// description, `broke`, for the faults that need no other wording.
+/// description for the faults that need no other wording.
 fn present_effect(session: &Session, fault: &Fault) -> String {
     use FaultSpec as F;
     let targets = session.targets_of(fault.id).unwrap_or_default();
@@ -152,7 +152,7 @@ fn present_effect(session: &Session, fault: &Fault) -> String {
         F::FlipBit { place, .. } if is_sudden(&fault.spec) => {
             format!("a bit flips {} {subject}", place.phrase())
         }
-        // `broke` ends with the bare rate: "the link from n1 to n2 drops 50%".
+        // The description ends with the bare rate: "the link from n1 to n2 drops 50%".
         F::ChannelOmission { .. } => format!("{} of the messages", describe_effect(session, fault)),
         F::Burst { .. } => "a burst of requests arrives".to_owned(),
         F::Correlated { domain, effect: Effect::PowerLoss, .. } => {

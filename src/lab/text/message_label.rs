@@ -5,7 +5,6 @@
 //! longer than `SHORT_MAX`, give it a short form in that function. Only the drawing of the cluster
 //! uses the short form. It must be an abbreviation of the name, so that a message has one name.
 //!
-//! `asks` returns the operation of a client's request, and `answers` the outcome of a response.
 //! Keys from `RESERVED_KEYS` up are not client data: health monitors use them for test requests.
 //!
 //! | Function | A write of 5 to k2 is called |

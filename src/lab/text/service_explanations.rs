@@ -3,10 +3,7 @@
 //! Each function states only what follows from the scenario file. Whether the symptom occurred, and
 //! whether it mattered, is for the calling code to establish.
 //!
-//! Some fields of the scenario have short names: a graph's `parts` are its services, a service's
-//! `needs` are its dependencies, and its `copies` are its instances. `need(index)` returns the
-//! policy for calling one dependency: its timeout, retries, pool and so on. A service that
-//! `is_outside` is an external source of traffic.
+//! A service that `is_traffic_source` is an external source of traffic.
 
 use crate::english;
 use crate::mechanisms::circuit_breaker::Scope;

@@ -6,8 +6,6 @@
 //! A record's `who` is the node or client at which it happened, and its `what` is the event. A
 //! protocol's `Terminology` supplies its own words, such as "term" or "ballot".
 
-use itertools::Itertools;
-
 use super::durations::format_duration;
 use super::fault_descriptions::{contained, describe_membership_change, remark};
 use super::{
@@ -238,7 +236,7 @@ fn data_change(event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> Stri
         ProtocolEvent::Decided { slot, .. } if is_past => {
             format!("learned that entry {slot} is committed")
         }
-        // `settles` is the protocol's phrase for a decided entry, with `#` for its index.
+        // `decided_phrase` is the protocol's phrase for a decided entry, with `#` for its index.
         ProtocolEvent::Decided { slot, .. } => terms.decided_phrase.replace('#', &slot.to_string()),
         ProtocolEvent::ValueStored(StoredVersion { key, value, .. }) => {
             format!("{} k{key} = {}", tense.pick("now holds", "stored"), format_value(*value))

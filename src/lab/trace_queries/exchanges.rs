@@ -189,7 +189,6 @@ pub(crate) fn exchange(
             }
             (EntryKind::Timeout, timer_title(timer))
         }
-        // `is_alone` means a role that only one node should have: leader or primary.
         EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_leader_or_primary() => {
             (EntryKind::Elected, session.scenario().protocol.entry().terminology.role(*role))
         }
@@ -254,7 +253,7 @@ pub(crate) fn forgers(
     to: Address,
 ) -> impl Iterator<Item = FaultId> {
     // Skip the send's first cause, which is the event that its node was handling. A fault is among
-    // the others as a `Pulled` record, which says what the fault did.
+    // the others as a `PrimitiveApplied` record, which says what the fault did.
     let causes = session.record(sent).into_iter().flat_map(|send| send.because.iter().skip(1));
     causes.filter_map(move |cause| match &session.record(cause.id())?.what {
         EventKind::PrimitiveApplied { fault, primitive } if alters_message(primitive, to) => {

@@ -4,8 +4,7 @@
 //! instance is slow: its workers may be blocked on calls to a dependency, or it may be overloaded.
 //!
 //! Each instance has a fixed pool of *workers*. A worker handles one request at a time, and is
-//! *blocked* while it waits for a call to another service. In the graph, `parts` are the services,
-//! a service's `copies` are its instances, and its `needs` are its dependencies.
+//! *blocked* while it waits for a call to another service.
 
 use std::collections::{BTreeMap, BTreeSet};
 

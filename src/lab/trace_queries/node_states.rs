@@ -137,7 +137,6 @@ impl StateHistory {
             EventKind::StateChanged(process_state) => {
                 self.set_process_state(node, record.id, *process_state);
             }
-            // `is_alone` means a role that only one node should have: leader or primary.
             EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_leader_or_primary() => {
                 self.start_leading(node, record.id);
             }

@@ -257,7 +257,8 @@ pub(super) fn drop_location(why: DropReason, fault: Option<&Record>) -> DropPoin
         | DropReason::Shed
         | DropReason::Expired
         | DropReason::Checksum => DropPoint::Receiver,
-        // A `Pulled` record says which primitive the fault applied, and so where it drops messages.
+        // A `PrimitiveApplied` record says which primitive the fault applied, and so where it drops
+        // messages.
         DropReason::Fault(_) => match fault.map(|record| &record.what) {
             Some(EventKind::PrimitiveApplied { primitive, .. }) => match **primitive {
                 FaultPrimitive::Omit { direction: Direction::Send, .. } => DropPoint::Sender,

@@ -1,8 +1,6 @@
 //! Current traffic in a service graph: request, timeout and error rates between services.
 //!
-//! In the graph, `parts` are the services, a service's `copies` are its instances, and its `needs`
-//! are the indices of the services that it calls. An *outside* service is a group of external
-//! clients.
+//! A *traffic source* is a group of external clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,7 +3,7 @@
 //! A script has two kinds of line, which are played differently:
 //!
 //! - A line without a time, such as `crash n1`, waits until the messages before it are delivered.
-//!   The kernel's `Director` keeps these lines as its `cues`. See `Cursor::next_line`.
+//!   The kernel's `Director` keeps these lines. See `Cursor::next_line`.
 //! - A line with a time is an input of the run, as an injected fault is. A *demo*, which is saved
 //!   from what a user did by hand, consists of these. See `Cursor::next_input`.
 

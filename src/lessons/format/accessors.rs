@@ -244,7 +244,8 @@ impl Key {
         // group of nodes.
         let default_target =
             self.fault.target().filter(|target| !matches!(target, Target::Nodes(_)));
-        // `aimed` visits each target of the fault, and replaces it if the closure returns `Some`.
+        // `with_resolved_targets` visits each target of the fault, and replaces it if the closure
+        // returns `Some`.
         let fault = self.fault.clone().with_resolved_targets(|target: &Target| {
             if Some(target) == default_target { selected.cloned() } else { None }
         });

@@ -58,7 +58,7 @@ impl LessonProgress {
     /// one.
     pub(crate) fn add_salt(&mut self, random: u64) {
         // The salt selects the exam's questions, so it must not change while there is a resume
-        // point (`place`).
+        // point.
         let is_mid_attempt = self.resume_point.is_some();
         if is_mid_attempt {
             return;

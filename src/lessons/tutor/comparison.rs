@@ -4,9 +4,9 @@
 //! Copies of the runs are first simulated to the time limit, to learn where the runs diverge and
 //! where they must stop. The runs on screen then play only up to that point.
 //!
-//! The first run is the caller's `Session`, and [`Beside`] holds the others. A step may *hide*
-//! nodes: the learner does not see them, and their events do not count as differences between the
-//! runs.
+//! The first run is the caller's `Session`, and [`SideBySideRuns`] holds the others. A step may
+//! *hide* nodes: the learner does not see them, and their events do not count as differences
+//! between the runs.
 
 use super::run_control::command_of;
 use super::{StepState, Tutor};

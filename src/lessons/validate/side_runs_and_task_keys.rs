@@ -37,7 +37,7 @@ impl Validator<'_> {
         if let Some(selector) = &compare.hide {
             self.check_node_selector(selector, &field_path(path, "hide"));
         }
-        // `Parts` ("the runs diverge") is valid only here, and `check_predicate` would reject it.
+        // `Diverged` is valid only here, and `check_predicate` would reject it.
         if compare.until != Predicate::Diverged {
             self.check_predicate(&compare.until, &field_path(path, "until"));
         }

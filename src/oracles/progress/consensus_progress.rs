@@ -236,7 +236,7 @@ impl ConsensusProgress {
 }
 
 /// Returns the request that the last record completed, if it timed out or was rejected. A request
-/// that timed out has no `returned` value.
+/// that timed out has no response.
 fn just_failed(truth: &GroundTruth) -> Option<&Operation> {
     let request = truth.history().just_completed()?;
     let has_failed = request.response.is_none_or(|(_, outcome)| truth.is_rejection(outcome));

@@ -146,8 +146,8 @@ impl Completeness {
     fn apply(&mut self, record: &Record) {
         let now = record.at;
         match (&record.what, record.who) {
-            // `Buries` means that the observer declares the target dead. If it later trusts the
-            // target, or merely suspects it, the declaration no longer counts.
+            // The observer declares the target dead. If it later trusts the target, or merely
+            // suspects it, the declaration no longer counts.
             (EventKind::Noted(ProtocolEvent::DeclaredDead(target)), Some(observer)) => {
                 self.declare_dead(observer, *target, now);
             }

@@ -33,7 +33,7 @@ pub(crate) static PROPERTY: Property = Property {
 };
 
 /// The causes in a queue's `ProtocolEvent::Impaired` that count as a liveness violation. The queue
-/// reports `Mended` with the same cause when it recovers.
+/// reports `Recovered` with the same cause when it recovers.
 pub(crate) const VIOLATIONS: [&str; 3] = [BACKLOG, FAILING_MESSAGES, DEAD_LETTERS];
 
 #[derive(Clone, Debug, Default)]

@@ -119,8 +119,8 @@ impl Oracle for Metastable {
                     self.grace_since = record.at;
                 }
             }
-            // A fault starts, applies a step (`Pulled`) or ends, or a process changes state
-            // (`Life`).
+            // A fault starts, applies a step (`PrimitiveApplied`) or ends, or a process changes
+            // state (`StateChanged`).
             EventKind::Injected(_)
             | EventKind::PrimitiveApplied { .. }
             | EventKind::Healed(_)

@@ -3,7 +3,7 @@
 //! A response does not contain the version, so it is pieced together from three trace records:
 //!
 //! - `Called`: a client requests a write of a value.
-//! - `Holds`: a node stores that value, with a version that it assigned itself.
+//! - `ValueStored`: a node stores that value, with a version that it assigned itself.
 //! - `Returned`: the client receives the acknowledgement, and `OpenWrites::observe` returns the
 //!   write with its version.
 

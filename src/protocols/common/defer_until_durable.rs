@@ -19,7 +19,7 @@ pub struct DeferredEvents {
 }
 
 impl DeferredEvents {
-    /// Holds back `event` until the disk write `write_id` is durable. Published as `once`.
+    /// Holds back `event` until the disk write `write_id` is durable.
     pub(crate) fn defer(&mut self, write_id: WriteId, event: ProtocolEvent) {
         self.waiting.push_back((write_id, event));
     }
@@ -46,7 +46,7 @@ impl DeferredEvents {
         }
     }
 
-    /// Emits the events for all writes up to and including `write_id`. Published as `say`.
+    /// Emits the events for all writes up to and including `write_id`.
     pub(crate) fn emit_durable<P: Protocol>(&mut self, write_id: WriteId, out: &mut Outbox<P>) {
         while let Some((_, event)) = self.waiting.pop_front_if(|(awaited, _)| *awaited <= write_id)
         {

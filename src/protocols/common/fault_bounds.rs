@@ -29,10 +29,6 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
             let fewest_members = spec.members.fewest();
             (fewest_members.map_or(spare, |members| members - majority(members)), 0)
         }
-        ProtocolSpec::Paxos(_)
-        | ProtocolSpec::MultiPaxos(_)
-        | ProtocolSpec::PrimaryBackup(_)
-        | ProtocolSpec::TwoPhaseCommit(_) => (spare, 0),
         // The BFT protocols are safe while fewer than a third of the nodes are Byzantine (Castro
         // and Liskov 1999, §2; Buchman, Kwon and Milosevic 2018).
         ProtocolSpec::Pbft(_) | ProtocolSpec::Tendermint(_) | ProtocolSpec::HotStuff(_) => {
@@ -60,6 +56,7 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
         ProtocolSpec::Gossip(_) | ProtocolSpec::Swim(_) | ProtocolSpec::PhiAccrual(_) => {
             (nodes.saturating_sub(1), 0)
         }
+        _ => (spare, 0),
     };
     Bound { crashed, byzantine: byzantine_nodes }
 }

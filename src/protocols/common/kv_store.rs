@@ -240,8 +240,8 @@ impl Store {
         matches!(self.known(call), Some(Applied::Duplicate(_)))
     }
 
-    /// Applies a command to the store. If `command.once` is set, a request that was already applied
-    /// is not applied again.
+    /// Applies a command to the store. If `command.is_idempotent` is set, a request that was
+    /// already applied is not applied again.
     pub fn apply(&mut self, command: &Command) -> Applied {
         let serial = command.call.serial;
         let series = command.call.series();

@@ -2,7 +2,7 @@
 //!
 //! A Byzantine node can fabricate any version and value, but cannot forge a client's signature.
 //!
-//! `LieKind` selects the forgery: `Value` fabricates a value, `Contrary` fabricates a delete, and
+//! `LieKind` selects the forgery: `Value` fabricates a value, `Opposite` fabricates a delete, and
 //! `Denial` withholds updates. A `Claim` is a value with its version, and `DELETED` is the value of
 //! a tombstone.
 

@@ -1,7 +1,7 @@
 //! Tracks which nodes hold a corrupt copy of one update, while reading the trace in order.
 //!
 //! A copy is *corrupt* if it has the update's key and timestamp, but a value that no client wrote.
-//! Each `Record` is one event in the trace. A node emits a `Holds` event whenever it stores a
+//! Each `Record` is one event in the trace. A node emits a `ValueStored` event whenever it stores a
 //! version of a key, and `Record::who` is that node.
 
 use std::collections::BTreeSet;

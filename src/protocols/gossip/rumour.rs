@@ -2,8 +2,9 @@
 //! it (Demers et al., §1.4).
 //!
 //! A rumour is *hot* while the node spreads it. A send is *redundant* if the recipient already had
-//! the update. Each rumour counts its redundant sends in `vain`, and its flags `useful` and
-//! `useless` record whether the current period had a send that was new, or one that was redundant.
+//! the update. Each rumour counts its redundant sends in `redundant_sends`, and its flags `useful`
+//! and `useless` record whether the current period had a send that was new, or one that was
+//! redundant.
 //!
 //! The rumour timer ends each period: the node drops the rumours that were redundant too often, and
 //! then contacts one random peer. It *pushes* its own rumours, *pulls* the peer's, or both. The
@@ -56,8 +57,8 @@ impl Step<'_> {
         self.arm_rumour();
     }
 
-    /// Adds the rumours of one message to the total sent (`State::told`). A message may not have
-    /// room for all hot rumours, so only those in `sent` count.
+    /// Adds the rumours of one message to the total sent (`State::rumours_sent`). A message may not
+    /// have room for all hot rumours, so only those in `sent` count.
     ///
     /// If feedback is disabled, recipients never say whether a rumour was new, so every send is
     /// also marked as redundant.

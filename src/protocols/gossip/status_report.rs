@@ -93,7 +93,7 @@ fn describe_hot_rumours(state: &State) -> String {
     }
 }
 
-/// Names the key of a rumour and its count of redundant sends (`vain`): `k1 (2 already had it)`.
+/// Names the key of a rumour and its count of redundant sends: `k1 (2 already had it)`.
 fn describe_rumour(rumour: &ActiveRumour) -> String {
     match rumour.redundant_sends {
         0 => format!("k{}", rumour.key),

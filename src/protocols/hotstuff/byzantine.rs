@@ -14,8 +14,8 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 /// Returns the message that a Byzantine replica sends instead of `msg`, if any. The forgery depends
 /// on the signer's `LieKind`:
 ///
-/// - `Contrary`: proposes a conflicting block, and votes for a block that was never proposed.
-/// - `Value`: proposes a block of already executed requests, and votes as for `Contrary`.
+/// - `Opposite`: proposes a conflicting block, and votes for a block that was never proposed.
+/// - `Value`: proposes a block of already executed requests, and votes as for `Opposite`.
 /// - `Denial`: claims to know of no prepared or decided block.
 ///
 /// It cannot forge a certificate, which needs other replicas' signatures.
@@ -26,7 +26,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
             LieKind::Opposite | LieKind::Value,
         ) => {
             // Before any block is decided there is nothing to replay, so `Value` acts as
-            // `Contrary`.
+            // `Opposite`.
             let forged = match state.chain.last() {
                 Some(last) if signer.lie_kind() == LieKind::Value => block.replayed(&last.block),
                 _ => block.contrary(),

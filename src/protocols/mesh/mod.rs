@@ -73,7 +73,6 @@ pub static ENTRY: Entry = Entry {
     display_name: "service graph",
     aliases: &["services", "your own system"],
     title: "your own services, with dependencies, pools, queues, retries and health checks",
-    // The faults that the system tolerates. `breaks` has those that it does not.
     tolerates: "whatever its configuration allows for: spare instances, short queues, retries in one \
             layer only",
     fails_under: "a slow service exhausts the connection pools of its callers; retries multiply across \
@@ -201,7 +200,7 @@ pub enum Timer {
     HealthCheck,
     /// An instance of a dependency has missed too many health reports.
     Silence {
-        /// Index of the dependency in the calling service's `needs` list.
+        /// Index of the dependency in the calling service's `depends_on` list.
         dependency: usize,
         /// The address of the instance whose health reports are overdue.
         instance: Address,
@@ -392,7 +391,7 @@ impl Protocol for Mesh {
         match msg {
             Message::HealthReport => Some(HealthMessage::Pong(0)),
             // Tell the client that the sending instance is gone. The client ignores the address in
-            // `Ill` and uses the message's sender, so `Node(1)` is only a placeholder.
+            // `Unhealthy` and uses the message's sender, so `Node(1)` is only a placeholder.
             Message::Leaving => Some(HealthMessage::Unhealthy(Address::Node(1), Span::ZERO)),
             _ => None,
         }
@@ -408,7 +407,7 @@ impl Protocol for Mesh {
     ) -> Option<Message> {
         let Message::Answer { call, with: status } = *msg else { return None };
         let forged = match signer.lie_kind() {
-            // `Contrary` turns a success into an error, and an error into a success.
+            // `Opposite` turns a success into an error, and an error into a success.
             LieKind::Opposite if status.serves() => Answer::Failed,
             LieKind::Opposite => Answer::Whole,
             LieKind::Value => Answer::Old,

@@ -5,8 +5,8 @@
 //!
 //! - `Timer::View` starts a view change if a request or a new view takes too long. `state.watch`
 //!   says which of them it is waiting for.
-//! - `Timer::Complete` retransmits while anything is outstanding. `state.completing` says whether
-//!   it is armed.
+//! - `Timer::Complete` retransmits while anything is outstanding. `state.is_retransmission_armed`
+//!   says whether it is armed.
 //!
 //! A replica accepts only sequence numbers between a low and a high *watermark*. The low one is the
 //! last stable checkpoint.

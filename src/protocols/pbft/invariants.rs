@@ -1,7 +1,7 @@
 //! Internal invariants of a correct replica, which tests check after each step.
 //!
-//! The *watermarks* bound the sequence numbers that a replica accepts, and `state.low()`, the last
-//! stable checkpoint, is the lower one. `state.active` is false during a view change.
+//! The *watermarks* bound the sequence numbers that a replica accepts, and `state.low_watermark()`,
+//! the last stable checkpoint, is the lower one. `state.active` is false during a view change.
 
 use super::Pbft;
 use super::state::State;

@@ -7,8 +7,9 @@
 //!    which the view starts.
 //!
 //! `state.active` is false from step 1 until step 3. `state.watch` is what the view timer waits
-//! for, and `state.doubled` counts the view changes that lengthen its timeout. An *order* is a
-//! pre-prepare. `report_containment` records in the trace which safeguard rejected a message.
+//! for, and `state.failed_view_changes` counts the view changes that lengthen its timeout. An
+//! *order* is a pre-prepare. `report_containment` records in the trace which safeguard rejected a
+//! message.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! Sends and receives heartbeats, and suspects the peers that stay silent.
 //!
 //! A monitoring node evaluates a peer's suspicion level φ on two timers. `Timer::Silence` fires
-//! when φ is due to reach the threshold, and each heartbeat postpones it. `Timer::Look` polls all
+//! when φ is due to reach the threshold, and each heartbeat postpones it. `Timer::Poll` polls all
 //! peers at a fixed interval.
 //!
 //! φ is computed from how long the peer has been silent, and a `Window` of its recent heartbeat

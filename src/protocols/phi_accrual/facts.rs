@@ -44,8 +44,8 @@ fn message(_: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts {
     MessageFacts { purpose: Purpose::Heartbeat, ..MessageFacts::default() }
 }
 
-/// Lists the field that identifies the sender's boot (`life`), so that the UI can name it if a
-/// fault has altered it.
+/// Lists the field that identifies the sender's boot (`incarnation`), so that the UI can name it if
+/// a fault has altered it.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
     let boot = Name::Field("boot id", message.downcast_ref::<Heartbeat>()?.incarnation);
     Some(Contents::details([Item::Named(boot)]))

@@ -5,7 +5,7 @@
 //!
 //! A detector keeps a `Window` of recent intervals for each peer, and judges the peer's silence
 //! against them. Recording an interval is called *sampling* it. A heartbeat carries a *boot id*
-//! (`life`), which is the time at which its sender last started.
+//! (`incarnation`), which is the time at which its sender last started.
 
 use super::{Detector, Heartbeat, Peer, PhiSpec, Window};
 use crate::sim::Span;

@@ -27,7 +27,7 @@ impl PhiAccrual {
     }
 
     /// Formats a peer's suspicion level φ, the mean and standard deviation of its heartbeat
-    /// intervals, and the silence after which it is suspected (`patience`):
+    /// intervals, and the silence after which it is suspected:
     ///
     /// ```text
     /// n2 φ 0.000, every 1000ms ±0ms, timeout 4522ms

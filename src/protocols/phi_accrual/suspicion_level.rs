@@ -3,9 +3,9 @@
 //! Simulated nodes otherwise avoid floating point. All inexact functions come from `libm`, so that
 //! runs are identical on every machine, and levels are rounded to whole thousandths.
 //!
-//! φ is −log₁₀ of the probability that a live peer stays silent for as long as this one has. A
-//! `Judge` computes it from the silence and a `Window` of recent heartbeat intervals: `exact` as a
-//! float, `level` in thousandths, and `suspects` as a comparison with the threshold.
+//! φ is −log₁₀ of the probability that a live peer stays silent for as long as this one has.
+//! `DetectorSettings` computes it from the silence and a `Window` of recent heartbeat intervals:
+//! `exact` as a float, `level` in thousandths, and `suspects` as a comparison with the threshold.
 //! `effective_timeout` is the inverse: the silence at which φ reaches the threshold.
 
 use std::fmt;

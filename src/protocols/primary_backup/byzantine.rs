@@ -1,7 +1,7 @@
 //! Message forgery by Byzantine replicas, and the effect of bit flips.
 //!
 //! The primary sends all its data to the backups in an `Update`. A replica sends all its data to a
-//! new primary in a `Copy`. `LieKind` is the configured kind of misbehaviour: `Contrary` and
+//! new primary in a `FenceReply`. `LieKind` is the configured kind of misbehaviour: `Opposite` and
 //! `Value` falsify data, and `Denial` hides it.
 
 use super::message::{Message, Version};

@@ -2,7 +2,8 @@
 //!
 //! Each new lease gets a higher number, its *epoch*, and `State::granted` is the latest. The server
 //! frees a lease that is not renewed in time. After a restart, it does not know the holder, so it
-//! denies all requests until any lease from before the crash must have expired (`State::waits`).
+//! denies all requests until any lease from before the crash must have expired
+//! (`State::awaits_old_lease`).
 //!
 //! `requested_at` is a time on the requester's clock. The server only echoes it, because the
 //! requester counts the lease from that time.

@@ -2,7 +2,7 @@
 //!
 //! A replica becomes primary when it is granted the lease, whose number is its *epoch*. It catches
 //! up from a majority, and then serves. Each write produces a numbered snapshot of all the data,
-//! which is committed once enough replicas have acknowledged it. `State::lead` holds the
+//! which is committed once enough replicas have acknowledged it. `State::primary_state` holds the
 //! `PrimaryState`, and is `None` on a backup.
 //!
 //! - Failover: `Fence` tells the replicas to reject earlier epochs, and each responds with its

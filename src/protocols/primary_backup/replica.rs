@@ -1,8 +1,8 @@
 //! The replica role: applying the primary's updates, fencing, and competing for the lease.
 //!
 //! Each lease has a number, its *epoch*. A replica's *fence* is the highest epoch that it has seen.
-//! With fencing on, it rejects messages from lower ones. `State::lead` is set while the replica is
-//! itself the primary.
+//! With fencing on, it rejects messages from lower ones. `State::primary_state` is set while the
+//! replica is itself the primary.
 //!
 //! `out.react` and `out.ignore` only tell the UI what the node did with the event. `out.note` and
 //! `out.decide` add records to the trace.

@@ -1,9 +1,9 @@
 //! The coordinator of a client request: quorum reads, quorum writes and read repair.
 //!
 //! Any replica coordinates the requests that it receives, each identified by a `CallId`. A read
-//! queries the replicas (`Ask`) and waits for R responses (`Tell`). A write sends them a versioned
-//! value (`Put`) and waits for W acks (`Kept`). `Timer::Patience` is the timeout for either quorum.
-//! The replicas' handlers for `Ask` and `Put` are here too.
+//! queries the replicas (`Get`) and waits for R responses (`GetReply`). A write sends them a
+//! versioned value (`Put`) and waits for W acks (`PutAck`). `Timer::QuorumTimeout` is the timeout
+//! for either quorum. The replicas' handlers for `Get` and `Put` are here too.
 //!
 //! A request passes through these phases:
 //!
@@ -202,8 +202,8 @@ impl Step<'_> {
             self.state.writes_stored += 1;
             self.out.note(ProtocolEvent::ValueStored(versioned.stored_version(key)));
         }
-        // Even if the value loses, `keep` remembers its request ID, so that a retry of that write
-        // gets the same version.
+        // Even if the value loses, `store_if_newer` remembers its request ID, so that a retry of
+        // that write gets the same version.
         if is_newer || self.state.store.version_of(versioned.call).is_none() {
             self.state.store.store_if_newer(key, versioned);
             self.out.save(Delta { key, versioned });
@@ -211,7 +211,7 @@ impl Step<'_> {
         is_newer
     }
 
-    /// Handles a replica's report of its value and version for a key (`Message::Tell`).
+    /// Handles a replica's report of its value and version for a key (`Message::GetReply`).
     fn on_query_reply(
         &mut self,
         from: u16,
@@ -241,7 +241,7 @@ impl Step<'_> {
 
     /// Continues request `call` if a read quorum of replicas has replied with their versions of the
     /// key. For a write, sends the new value to the replicas. For a read, responds to the client,
-    /// but first writes the result back to the replicas if `wait_for_repair` is on.
+    /// but first writes the result back to the replicas if `read_write_back` is on.
     fn continue_if_read_quorum(&mut self, call: CallId) {
         let Some(pending) = self.state.pending.get(&call) else { return };
         if pending.replies.len() < self.protocol.read_quorum() {
@@ -270,9 +270,9 @@ impl Step<'_> {
     /// Generates the version for a write. It differs from the version that this node stores, even
     /// within one clock tick.
     ///
-    /// With the `ask_first` setting, the coordinator first asks the replicas for their versions,
-    /// and `reported` is the newest reply. The new version exceeds both that reply and the locally
-    /// stored version, which a concurrent write may have raised in the meantime.
+    /// With the `version_query` setting, the coordinator first asks the replicas for their
+    /// versions, and `reported` is the newest reply. The new version exceeds both that reply and
+    /// the locally stored version, which a concurrent write may have raised in the meantime.
     fn next_version(&mut self, key: u64, reported: Option<VersionedValue>) -> Version {
         let stored = self.state.store.get(key);
         let stamp = match self.protocol.spec.stamps {

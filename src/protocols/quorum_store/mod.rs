@@ -462,7 +462,7 @@ impl Protocol for QuorumStore {
     /// Returns the message that a Byzantine replica sends instead of `msg`, by `LieKind`:
     ///
     /// - `Value` sends a fabricated value with a higher version.
-    /// - `Contrary` sends a fabricated value with the real version, so version checks miss it.
+    /// - `Opposite` sends a fabricated value with the real version, so version checks miss it.
     /// - `Denial` claims to have no data.
     fn forge(
         &self,

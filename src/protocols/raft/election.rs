@@ -22,7 +22,7 @@ use crate::sim::{
     Reason, Refusal, Role, Span,
 };
 
-/// The value of `heard_at` on a non-voter whose election timer has expired.
+/// The value of `last_leader_contact` on a non-voter whose election timer has expired.
 const TIMED_OUT: Instant = Instant(u64::MAX);
 
 impl Step<'_> {
@@ -111,14 +111,15 @@ impl Step<'_> {
         // complete.
         self.send_to_voters(&request);
         self.record_vote(me);
-        // Without `sync_first`, the node counts its own vote without waiting for the disk.
+        // Without `fsync_before_acknowledging`, the node counts its own vote without waiting for
+        // the disk.
         if !self.raft.spec.fsync_before_acknowledging {
             self.on_vote_reply(me, self.state.term, true);
         }
     }
 
-    /// Persists the vote and emits its trace event once it is durable. Without `sync_first`, emits
-    /// the event immediately.
+    /// Persists the vote and emits its trace event once it is durable. Without
+    /// `fsync_before_acknowledging`, emits the event immediately.
     fn record_vote(&mut self, candidate: u16) {
         let note =
             ProtocolEvent::Voted { epoch: self.state.term, candidate: Address::Node(candidate) };

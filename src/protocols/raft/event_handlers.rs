@@ -189,8 +189,9 @@ impl<'a> Step<'a> {
         self.out.send(Address::Node(to), msg);
     }
 
-    /// Sends a reply once the pending state changes are durable. With `sync_first` off, sends the
-    /// reply immediately, so a crash can lose a vote or entry that the reply acknowledged.
+    /// Sends a reply once the pending state changes are durable. With `fsync_before_acknowledging`
+    /// off, sends the reply immediately, so a crash can lose a vote or entry that the reply
+    /// acknowledged.
     pub fn reply(&mut self, to: u16, msg: Message) {
         if self.raft.spec.fsync_before_acknowledging {
             self.save();

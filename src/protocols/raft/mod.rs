@@ -220,8 +220,7 @@ const fn is_off(switch: &bool) -> bool {
     !*switch
 }
 
-/// Catalogue entry for Raft. `bears` describes the faults that it tolerates, `ordinary` a run
-/// without faults, and `lies` what a Byzantine node sends. `judged` lists the checked properties.
+/// Catalogue entry for Raft.
 pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "raft",
     display_name: "Raft",

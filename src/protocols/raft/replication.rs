@@ -41,7 +41,8 @@ impl Step<'_> {
         self.append(entries.clone());
         self.replicate(&mut CachedBatch { first_index, entries });
         self.save();
-        // Without `sync_first`, the leader counts its own copy without waiting for the disk.
+        // Without `fsync_before_acknowledging`, the leader counts its own copy without waiting for
+        // the disk.
         if !self.raft.spec.fsync_before_acknowledging {
             self.advance_commit();
         }

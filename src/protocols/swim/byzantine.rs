@@ -1,8 +1,8 @@
 //! Message forgery by Byzantine members, and the effect of bit flips.
 //!
-//! Members gossip `Claim`s that a member is alive, suspect or dead, in the `news` of each message.
-//! A claim names an *incarnation*, a number that the accused member raises to refute it. A `seal`
-//! is that member's signature on the incarnation.
+//! Members gossip `Claim`s that a member is alive, suspect or dead, in the `updates` of each
+//! message. A claim names an *incarnation*, a number that the accused member raises to refute it. A
+//! `signature` is that member's signature on the incarnation.
 
 use super::message::{Claim, Health, MembershipUpdate, Message};
 use super::state::State;
@@ -18,7 +18,7 @@ const FLIPPABLE_BITS: u64 = 40;
 /// Returns `msg` with its membership updates forged according to the signer's `LieKind`:
 ///
 /// - `Value`: sender `n2` declares the next member, `n3`, dead, with an irrefutable incarnation.
-/// - `Contrary`: receiver `n2` is told that `n3` is suspect, `n3` is told that `n4` is, and so on.
+/// - `Opposite`: receiver `n2` is told that `n3` is suspect, `n3` is told that `n4` is, and so on.
 /// - `Denial`: all updates that report a member as suspect or dead are removed.
 ///
 /// Returns `None` if there is nothing to forge.

@@ -5,8 +5,8 @@
 //! alive < suspect < dead. For example, "n2 is suspect in incarnation 3" overrides "n2 is alive in
 //! incarnation 3", and n2 refutes it with "n2 is alive in incarnation 4".
 //!
-//! A claim that overrides the known one joins the gossip queue, `State::news`, and is piggybacked
-//! on a limited number of outgoing messages.
+//! A claim that overrides the known one joins the gossip queue, `State::gossip_queue`, and is
+//! piggybacked on a limited number of outgoing messages.
 
 use smallvec::SmallVec;
 
@@ -147,8 +147,8 @@ impl Step<'_> {
         }
     }
 
-    /// Records a change of status in the trace, where `Buries` means "declares dead". Also
-    /// remembers a refuted suspicion, which `handle` reports at the end of the event.
+    /// Records a change of status in the trace. Also remembers a refuted suspicion, which `handle`
+    /// reports at the end of the event.
     fn report_health_change(&mut self, member: Address, old: Health, new: Health) {
         self.out.note(match new {
             Health::Alive => ProtocolEvent::Trusts(member),

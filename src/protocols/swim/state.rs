@@ -28,7 +28,7 @@ pub struct Member {
 }
 
 impl Member {
-    /// Sets [`Member::times_gossiped`], and returns the old value.
+    /// Sets [`Member::gossip_count`], and returns the old value.
     pub(super) const fn replace_times_gossiped(&mut self, times: Option<u16>) -> Option<u16> {
         std::mem::replace(&mut self.gossip_count, times)
     }

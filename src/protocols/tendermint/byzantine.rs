@@ -21,7 +21,7 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 /// Returns the message that a Byzantine validator sends instead of `msg`, if any. The forgery
 /// depends on the signer's `LieKind`:
 ///
-/// - `Contrary`: proposes or votes for a conflicting block, and votes for the proposal instead of
+/// - `Opposite`: proposes or votes for a conflicting block, and votes for the proposal instead of
 ///   nil.
 /// - `Value`: votes for a nonexistent block, and proposes already decided commands.
 /// - `Denial`: ignores its lock, prevotes any proposal, precommits without a quorum, and claims to

@@ -11,7 +11,8 @@
 //!
 //! Peers send back its own votes of earlier rounds (see `catch_up.rs`).
 //!
-//! The voting state is `state.voting_state`. Its `justifying_votes` are those of the last two rows.
+//! The voting state is `state.voting_state`. Its `justifying_prevotes` are those of the last two
+//! rows.
 //!
 //! The *valid block* is the last one that the validator saw a quorum prevote.
 

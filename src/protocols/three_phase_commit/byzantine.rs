@@ -12,7 +12,7 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
     Some(match (signer.lie_kind(), *msg) {
-        // A Byzantine node of kind `Contrary` reports the opposite outcome, vote or phase.
+        // A Byzantine node of kind `Opposite` reports the opposite outcome, vote or phase.
         (LieKind::Opposite, Message::Outcome(transaction, commit)) => {
             Message::Outcome(transaction, !commit)
         }

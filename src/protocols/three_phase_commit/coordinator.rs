@@ -1,8 +1,9 @@
 //! The coordinator of three-phase commit: collects votes, sends `PreCommit` and decides.
 //!
 //! Each attempt of a client's write is a transaction, identified by its `CallId`. It stays in
-//! `State::drives` while it is undecided, and then in `State::telling` until all participants have
-//! acknowledged the outcome. `State::told` remembers the outcomes, to deduplicate retries.
+//! `State::undecided` while it is undecided, and then in `State::awaiting_acks` until all
+//! participants have acknowledged the outcome. `State::reported_outcomes` remembers the outcomes,
+//! to deduplicate retries.
 //!
 //! A transaction is in `State::recovering` if this node must learn its outcome from the
 //! participants: after a restart, or after one of them has taken over as *backup coordinator*.

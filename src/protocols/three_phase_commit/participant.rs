@@ -2,8 +2,9 @@
 //!
 //! A transaction is *in doubt*, or *prepared*, from the participant's YES vote until it learns the
 //! outcome. The coordinator leads round 0, and each takeover by a backup coordinator starts a later
-//! round, numbered by a `Ballot`. `State::obeyed` holds the latest round that this participant has
-//! joined, and `State::leads` the transactions for which it is the backup coordinator.
+//! round, numbered by a `Ballot`. `State::joined_rounds` holds the latest round that this
+//! participant has joined, and `State::backup_coordinators` the transactions for which it is the
+//! backup coordinator.
 //!
 //! `State::records` is the transaction log, and `Records::take` applies a `Change` to it.
 //! `out.react` and `out.ignore` only tell the UI what the node did with the event.
@@ -88,8 +89,8 @@ impl Step<'_> {
     }
 
     /// Restarts the timer after which this participant takes over as backup coordinator. Each
-    /// participant waits longer than the previous one, by the `turn` setting, so that they do not
-    /// all take over at once.
+    /// participant waits longer than the previous one, by the `takeover_stagger` setting, so that
+    /// they do not all take over at once.
     pub(super) fn arm_decision_timer(&mut self, transaction: CallId) {
         let turns = u64::from(self.participant_index());
         let delay = Span(self.config.spec.takeover_stagger.0.saturating_mul(turns));

@@ -1,14 +1,14 @@
 //! The termination protocol, which decides without the coordinator, and recovery after a restart.
 //!
 //! A participant that has voted YES and waits too long for the outcome takes over as *backup
-//! coordinator* (`State::leads`), in a new round that is numbered by a `Ballot`. It collects the
-//! other participants' states. If none is pre-committed, it aborts. Otherwise it makes them all
-//! pre-commit, and then commits.
+//! coordinator* (`State::backup_coordinators`), in a new round that is numbered by a `Ballot`. It
+//! collects the other participants' states. If none is pre-committed, it aborts. Otherwise it makes
+//! them all pre-commit, and then commits.
 //!
 //! A restarted node does not take over, but asks the others for the outcome.
 //!
 //! A participant is *in doubt* from its YES vote until it learns the outcome, and its transaction
-//! is then in `records.prepared`. `State::obeyed` holds the latest round that it has joined.
+//! is then in `records.prepared`. `State::joined_rounds` holds the latest round that it has joined.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -8,7 +8,7 @@ use crate::sim::{Flip, LieKind};
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.
 pub(super) fn forge(msg: &Message, lie_kind: LieKind, is_coordinator: bool) -> Option<Message> {
     Some(match (lie_kind, *msg) {
-        // A Byzantine node of kind `Contrary` reports the opposite outcome or vote.
+        // A Byzantine node of kind `Opposite` reports the opposite outcome or vote.
         (LieKind::Opposite, Message::Outcome(transaction, commit)) => {
             Message::Outcome(transaction, !commit)
         }

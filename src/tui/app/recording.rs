@@ -75,7 +75,7 @@ fn draw_picture(state: &State, buf: &mut Buffer) {
         return;
     }
     with_run_view(&context, lab, |run, options| {
-        // `asks` hides whatever would give away the answer to a question.
+        // `has_open_question` hides whatever would give away the answer to a question.
         let options = ViewOptions { has_open_question: true, ..options.clone() };
         side_by_side::alone(&run, &options, lab.picture, area, buf, &mut Vec::new());
     });
@@ -212,7 +212,6 @@ fn has_ended(state: &State, end: Instant, is_story: bool) -> bool {
 /// Returns how long a recording pauses at a stop: the time to read its text, or twice that for a
 /// question.
 fn pause_us(talk: &Talk, stop: TalkPosition) -> u64 {
-    // `Opens` is the title, `Begins` the start of a step, and `Stands` its end.
     let step = &talk.slides[stop.slide];
     match stop.phase {
         Phase::Title => reading_us(&talk.goal),

@@ -5,7 +5,7 @@
 //! that demonstrates each.
 //!
 //! One class *can simulate* another if it can behave so that only the faulty node could tell the
-//! two apart. In a claim, `by` is the class that simulates and `of` is the class that is simulated.
+//! two apart.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

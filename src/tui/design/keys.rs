@@ -169,8 +169,8 @@ impl Challenge {
         }
     }
 
-    /// Handles a command on the current page. Enter (`OPEN`) leads from the question about failure
-    /// classes to its answer, the form and the results.
+    /// Handles a command on the current page. Enter leads from the question about failure classes
+    /// to its answer, the form and the results.
     fn perform(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         match (self.page, command) {
             (Page::Question, Command::Class(digit)) => self.toggle_class(digit),

@@ -252,7 +252,7 @@ pub(in crate::tui) fn draw(
     buf: &mut Buffer,
 ) -> bool {
     let talk_page = controls.card.as_ref().and_then(|card| card.page.as_ref());
-    // Of a talk's own pages, only a question (`Asks`) is drawn with this view.
+    // Of a talk's own pages, only a question is drawn with this view.
     if talk_page.is_some_and(|page| *page != TalkPage::Question) {
         return false;
     }

@@ -37,8 +37,7 @@ impl MissedDecision {
         lab.reset_view();
         if let Some(lesson) = lab.exercise.as_deref_mut() {
             lesson.page.blocks = feedback;
-            // `beat` is the step's number, from 1. Step 1 is drawn with the subtitle of the whole
-            // exam, so use 0 to leave that out.
+            // Step 1 is drawn with the subtitle of the whole exam, so use 0 to leave that out.
             lesson.page.step_number = 0;
         }
         MissedDecision { lab }

@@ -267,8 +267,8 @@ fn is_notable(record: &Record) -> bool {
         | EventKind::Synced { .. }
         | EventKind::Missing(_)
         | EventKind::Call(_) => false,
-        // Of the delivered and dropped (`Withheld`) messages, list only control messages. Requests,
-        // replies and probes are counted.
+        // Of the delivered and dropped messages, list only control messages. Requests, replies and
+        // probes are counted.
         EventKind::Delivered { detail, .. } | EventKind::Dropped { detail, .. } => {
             detail.kind.nature == MessageClass::Control
         }

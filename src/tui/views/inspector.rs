@@ -211,7 +211,7 @@ fn state_row<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &NodeSnapsh
             options,
             "state",
             StyleRole::Active,
-            format!("{}, was {role}", state.name()),
+            format!("{}, was {role}", state.word()),
         ),
     }
 }
@@ -535,7 +535,7 @@ fn check_row<'a>(options: &ViewOptions<'a>, verdict: &Verdict, size: Size) -> Ro
     }
 
     let (glyph, style) = severity_glyph(verdict.severity);
-    let state = if is_anomaly { "seen" } else { verdict.state.name() };
+    let state = if is_anomaly { "seen" } else { verdict.state.word() };
     let count = if verdict.count > 1 { format!(" ×{}", verdict.count) } else { String::new() };
     let time = verdict.at.map_or_default(|at| format!(" at {at}"));
     let wordings = [format!("{glyph} {state}{count}{time}"), format!("{glyph} {state}{count}")];

@@ -256,7 +256,7 @@ impl RegisterClient {
             return;
         };
         let Some(to) = self.acquire_permit(target, attempts_started, call, out) else {
-            // Every circuit refuses. `Spared` records that a mechanism suppressed the attempt.
+            // Every circuit refuses. `Suppressed` records that a mechanism suppressed the attempt.
             out.note(ClientReport::Suppressed { call, by: "circuit breaker" });
             return self.attempt_failed(serial, out);
         };

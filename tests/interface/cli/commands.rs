@@ -281,6 +281,31 @@ fn experiment_output_includes_published_results() {
     assert!(words.contains("p_split_formula") && words.contains("published: Ongaro"), "{words}");
 }
 
+/// Scripts read these names, whatever the Rust types call them.
+#[test]
+fn a_trace_names_each_fault_primitive_as_scripts_expect() {
+    let cases = [
+        (r#"SendOmission(node: Node("n1"), rate: 0.5)"#, ["Omit {", "way: "]),
+        (r#"ChannelOmission(from: Node("n1"), to: Node("n2"), rate: 0.5)"#, ["Link {", "fate: "]),
+        (r#"FullDisk(node: Node("n1"))"#, ["Write {", "trouble: "]),
+        (r#"EarlyAnswer(node: Node("n1"))"#, ["Early {", "node: "]),
+        (r#"Lie(nodes: Node("n1"), kind: Opposite)"#, ["Lie {", "Tell { says: Contrary"]),
+    ];
+    for (fault, [name, field]) in cases {
+        let text = format!(
+            r#"(title: "t", protocol: Raft(), nodes: 3, until: "20ms",
+                faults: [(id: "f", at: "10ms", fault: {fault})])"#
+        );
+        let (scenario, trace) = (file("lever.ron", &text), file("lever.jsonl", ""));
+        let [scenario_path, trace_path] =
+            [&scenario, &trace].map(|it| it.to_str().expect("a name"));
+        json(&["run", scenario_path, "--json", "--trace", trace_path]);
+        let records = std::fs::read_to_string(trace).expect("it was written");
+        let lever = records.lines().find(|line| line.contains(&format!(r#""lever":"{name}"#)));
+        assert!(lever.is_some_and(|line| line.contains(field)), "{fault}: {lever:?}");
+    }
+}
+
 #[test]
 #[ignore = "slow"]
 fn trace_and_history_are_written_as_json_lines() {

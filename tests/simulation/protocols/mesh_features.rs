@@ -358,8 +358,9 @@ fn current_and_former_field_names_give_the_same_scenario() {
     let scenario = read(&text(current, &[], 1));
     assert_eq!(scenario, read(&text(former, &[], 1)));
     let saved = scenario.to_ron();
+    let graph = faultlab::lab::write_ron(&scenario.protocol).expect("it is plain data");
     for name in former.split(['(', ' ']).filter(|word| word.ends_with(':') && !word.contains('"')) {
-        assert!(!saved.contains(&format!(" {name}")), "`{name}` is a former name:\n{saved}");
+        assert!(!graph.contains(&format!(" {name}")), "`{name}` is a former name:\n{graph}");
     }
     assert_eq!(read(&saved), scenario);
     // Saved scenarios can have both names of the service time, of which the current one counts.

@@ -1,8 +1,8 @@
 //! Works out for which connection pools calls are waiting.
 //!
-//! Each instance of a service has one pool for each dependency, which the service graph calls a
-//! `need`. An instance reports only the first pool to run out, and only by its size. So this also
-//! watches for a connection that is reused at the instant at which it becomes free.
+//! Each instance of a service has one pool for each dependency. An instance reports only the first
+//! pool to run out, and only by its size. So this also watches for a connection that is reused at
+//! the instant at which it becomes free.
 
 use std::collections::BTreeMap;
 

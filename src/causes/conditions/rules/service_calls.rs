@@ -393,7 +393,7 @@ impl Services {
     }
 
     /// When a queue accepts a message, checks whether the workers of its consumers are stuck. A
-    /// queue's dependencies (`needs`) are its consumers, and `copies` are their instances.
+    /// queue's dependencies are its consumers.
     fn on_enqueued(&self, observation: &Observation<'_>, queue: Address, log: &mut ConditionLog) {
         let Some(service) = self.graph.service_of(queue) else { return };
         for &consumer in &service.dependencies {

@@ -12,8 +12,9 @@
 //! - `quorum`: a quorum commits an entry without the nodes that a fault kept away.
 //! - `clients`: a client retries, blocks or reroutes an attempt.
 //!
-//! In the trace, `Pulled` is the application of a fault, `Withheld` a dropped message, and `Life` a
-//! crash, pause or restart. A record's `who` is its node, and `because` lists its causes.
+//! In the trace, `PrimitiveApplied` is the application of a fault, `Dropped` a dropped message, and
+//! `StateChanged` a crash, pause or restart. A record's `who` is its node, and `because` lists its
+//! causes.
 
 mod clients;
 mod node_reports;

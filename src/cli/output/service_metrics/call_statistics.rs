@@ -85,7 +85,7 @@ impl CallCounter<'_> {
 
     pub(super) fn observe(&mut self, record: &Record) {
         match record.what {
-            // `Pulled` means that a fault took effect. The baseline is measured until the first.
+            // The baseline is measured until a fault first takes effect.
             EventKind::PrimitiveApplied { .. } => {
                 self.first_fault.get_or_insert(record.at);
             }

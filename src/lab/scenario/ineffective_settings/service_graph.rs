@@ -1,7 +1,6 @@
 //! Warnings about the faults, mechanisms and settings that have no effect in a service graph.
 //!
-//! The graph's `parts` are its services and its *traffic sources*: groups of external users, for
-//! which `is_outside` is true. A part's `needs` are its dependencies.
+//! The graph's `services` include its *traffic sources*: groups of external users.
 
 use super::Advice;
 use crate::faults::{Change, FaultSpec, Target};

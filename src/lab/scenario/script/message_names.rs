@@ -16,7 +16,6 @@ use crate::sim::{Address, CallId, MessageSummary, Op, Outcome};
 
 /// Returns the name of a message without any key, value or node, and its abbreviation.
 pub(crate) fn plain_label(summary: &MessageSummary) -> Label {
-    // `asks` gives the operation of a client's request, and `answers` the outcome of a response.
     match (summary.requested_op(), summary.answers()) {
         (Some(Op::Write { value: DELETED, .. }), _) => ("delete", "delete"),
         (Some(Op::Write { .. }), _) => ("write", "write"),

@@ -60,8 +60,8 @@ impl FailureText {
     }
 }
 
-/// Describes a finding by its symptom, like [`found`], but uses the trace records that it cites to
-/// be more specific.
+/// Describes a finding by its symptom, and uses the trace records that it cites to be more
+/// specific.
 pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
     let finding = evidence.finding;
     let Some(wording) = wording(finding) else { return finding.text.clone() };

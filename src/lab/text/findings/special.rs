@@ -200,7 +200,8 @@ fn step_down_rule(session: &Session) -> &'static str {
     }
 }
 
-/// Says that an overloaded node has run out of connections (`Taken`), rather than of queue space.
+/// Says that an overloaded node has run out of connections (`PoolExhausted`), rather than of queue
+/// space.
 pub(super) fn exhausted_pool(evidence: &Evidence<'_>) -> Option<String> {
     match (evidence.finding.subject, evidence.protocol_event()?) {
         (Subject::Node(node), ProtocolEvent::PoolExhausted { .. }) => {

@@ -2,7 +2,8 @@
 //! responses.
 //!
 //! In the trace, a request begins with a `Called` record. Each *attempt* is a message from the
-//! client to a node. The request ends with a `Returned` record, or with `GaveUp` if it timed out.
+//! client to a node. The request ends with a `Returned` record, or with `Abandoned` if it timed
+//! out.
 
 use std::collections::BTreeMap;
 use std::iter;

@@ -79,8 +79,8 @@ fn is_health_check(message: Message<'_>) -> bool {
 
 /// Returns what the fault does to a message in this record, if anything.
 ///
-/// A message has one record for its sending, and one for its delivery or loss (`Withheld`). Each
-/// kind of harm is detected in only one of them.
+/// A message has one record for its sending, and one for its delivery or loss. Each kind of harm is
+/// detected in only one of them.
 fn harm(trace: &Trace<'_>, message: Message<'_>, first_claims: &mut FirstClaims) -> Option<Harm> {
     use FaultEffect as E;
     let fault_id = trace.fault.fault.id;

@@ -2,7 +2,6 @@
 //! member come to suspect it, declare it dead, or trust it again.
 //!
 //! Each pattern's function returns `None` if the trace does not have it. In the trace, the event
-//! `Buries` means that a node declares a member dead.
 
 use std::collections::BTreeSet;
 

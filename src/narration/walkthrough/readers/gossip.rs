@@ -1,7 +1,7 @@
 //! Finds the key events that show how far one genuine, forged or corrupt gossip update spreads.
 //!
-//! An *update* is one version of one key. In the trace, the event `Holds` means that a node stores
-//! an update. Each pattern's function returns `None` if the trace does not have it.
+//! An *update* is one version of one key. In the trace, the event `ValueStored` means that a node
+//! stores an update. Each pattern's function returns `None` if the trace does not have it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -123,7 +123,7 @@ impl Oracle for Votes {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         match (&record.what, record.who) {
-            // A fault takes effect. `Early` makes its nodes reply before fsync.
+            // A fault takes effect. `ReplyBeforeFsync` makes its nodes reply before fsync.
             (EventKind::PrimitiveApplied { primitive, .. }, _) => {
                 self.unobserved_voters.extend(newly_byzantine(record));
                 if let FaultPrimitive::ReplyBeforeFsync { node } = &**primitive {

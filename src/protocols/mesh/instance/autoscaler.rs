@@ -122,7 +122,7 @@ impl Step<'_> {
 
         let loads = mem::take(&mut self.state.autoscaler.loads);
         let min_instances = u64::from(self.service.min_instances);
-        // In a resolved service, `copies` is the autoscaler's maximum.
+        // In a resolved service, `replicas` is the autoscaler's maximum.
         let max_instances = u64::from(self.service.spec.replicas);
         let desired = desired_instances(spec, self.state.workers(self.service), &loads)
             .clamp(min_instances, max_instances) as u16;

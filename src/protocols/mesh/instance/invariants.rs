@@ -25,8 +25,9 @@ pub(in crate::protocols::mesh) fn first_broken(
         return Some("each accepted connection in use has a request");
     }
 
-    // `state.check` and `liveness.probe` are the IDs of the probes in progress. Skip a health check
-    // that sends a request: the request may be in the network, where the state has no record of it.
+    // `state.health_check_id` and `liveness.probe` are the IDs of the probes in progress. Skip a
+    // health check that sends a request: the request may be in the network, where the state has no
+    // record of it.
     let readiness_probe =
         if service.spec.effective_check().sends_request { None } else { state.health_check_id };
     for probe in [readiness_probe, state.liveness.probe] {

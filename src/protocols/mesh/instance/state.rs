@@ -175,7 +175,7 @@ pub(super) struct FailedCall {
 pub struct Attempt {
     /// ID of the request or internal task (`Job`) that made the call.
     pub job: u32,
-    /// Index of the called dependency in the service's `needs` list.
+    /// Index of the called dependency in the service's `depends_on` list.
     pub dependency: usize,
     /// Number of this attempt within its call, starting at 1.
     pub number: u16,
@@ -284,7 +284,7 @@ pub struct State {
     pub jobs: BTreeMap<u32, Job>,
     /// Attempts waiting for a connection or a response, by ID.
     pub attempts: BTreeMap<u32, Attempt>,
-    /// Client-side state for each dependency, in the order of the service's `needs` list.
+    /// Client-side state for each dependency, in the order of the service's `depends_on` list.
     pub dependencies: Vec<DependencyState>,
     /// Whether the instance has reported a full queue or an exhausted connection pool, and has not
     /// yet reported recovery.

@@ -288,7 +288,7 @@ fn check_health_check(service: &ServiceSpec) -> Checked {
     check_range(&path("failure_threshold"), u32::from(check.failure_threshold), 1..=100)
 }
 
-/// Validates the `guards`, `ramp`, `cold_after` and `command` settings.
+/// Validates the `guards`, `slow_start`, `cold_after` and `command` settings.
 fn check_operational_settings(graph: &MeshSpec, service: &ServiceSpec) -> Checked {
     for (index, name) in service.guards.iter().enumerate() {
         require_service(graph, &[Field("guards"), Item(index)], name)?;

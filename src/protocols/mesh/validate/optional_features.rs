@@ -1,9 +1,8 @@
 //! Validation of the settings that are off by default: percentiles, call order, deadlines, hedging,
 //! fallbacks, liveness probes, message queues and autoscaling.
 //!
-//! A check returns its first error, with the path to the invalid value. Paths use the Rust field
-//! names: `needs` for the dependencies, `kinds` for the request types and `copies` for the number
-//! of instances. `check_duration` takes a value and its minimum.
+//! A check returns its first error, with the path to the invalid value. `check_duration` takes a
+//! value and its minimum.
 
 use std::iter;
 

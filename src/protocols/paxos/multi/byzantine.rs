@@ -19,7 +19,7 @@ const FORGED_SERIAL_BIT: u32 = 1 << 31;
 ///
 /// - `Value`: puts fabricated commands into `Accept`, `VotingState` and `Teach` (catch-up)
 ///   messages.
-/// - `Contrary`: the same forgery, but only some recipients get it.
+/// - `Opposite`: the same forgery, but only some recipients get it.
 /// - `Denial`: hides accepted entries, and replies `VotingState` or `Accepted` instead of
 ///   `Refusal`.
 pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {

@@ -90,8 +90,8 @@ impl<'a> Step<'a> {
     }
 
     /// Starts writing pending changes to disk. Messages sent afterwards are held until the write is
-    /// durable (§2.5). Does nothing if `sync_first` is off, in which case a crash may lose
-    /// acknowledged state.
+    /// durable (§2.5). Does nothing if `fsync_before_acknowledging` is off, in which case a crash
+    /// may lose acknowledged state.
     pub fn save_before_sending(&mut self) {
         if self.paxos.spec.fsync_before_acknowledging {
             self.save();

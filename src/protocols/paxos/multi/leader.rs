@@ -164,8 +164,8 @@ impl Step<'_> {
         self.state.role != Role::Follower && self.state.ballot < ballot
     }
 
-    /// Steps down if `ballot` preempts this node. If `back_off` is off, a preempted candidate then
-    /// starts another election at once.
+    /// Steps down if `ballot` preempts this node. If `proposer_backoff` is off, a preempted
+    /// candidate then starts another election at once.
     pub(super) fn step_down_or_retry(&mut self, ballot: Ballot) {
         let is_preempted_candidate =
             self.is_preempted_by(ballot) && self.state.role != Role::Leader;
@@ -225,8 +225,8 @@ impl Step<'_> {
     }
 
     /// Writes the leader's new proposals to disk, which records that the leader itself accepted
-    /// them. If `sync_first` is off, these acceptances count towards the quorum at once, without
-    /// waiting for the write.
+    /// them. If `fsync_before_acknowledging` is off, these acceptances count towards the quorum at
+    /// once, without waiting for the write.
     fn persist_proposals(&mut self) {
         self.save();
         if !self.paxos.spec.fsync_before_acknowledging {

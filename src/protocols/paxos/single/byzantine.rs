@@ -17,7 +17,7 @@ const FLIPPABLE_BITS: u64 = 24;
 /// `lie_kind`:
 ///
 /// - `Value`: puts a fabricated value into every proposal.
-/// - `Contrary`: the same forgery, but only some recipients get it.
+/// - `Opposite`: the same forgery, but only some recipients get it.
 /// - `Denial`: hides the accepted proposal, and replies `VotingState` instead of `Refusal`.
 pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
     if lie_kind == LieKind::Denial {

@@ -85,8 +85,8 @@ impl Step<'_> {
     }
 
     /// Starts writing the acceptor state to disk. Messages sent afterwards are held until the write
-    /// is durable (§2.5). With `sync_first` off this does nothing, and a crash can lose a promise
-    /// or acceptance that was already sent.
+    /// is durable (§2.5). With `fsync_before_acknowledging` off this does nothing, and a crash can
+    /// lose a promise or acceptance that was already sent.
     fn save_before_sending(&mut self) {
         if self.paxos.spec.fsync_before_acknowledging {
             self.save();
@@ -372,8 +372,8 @@ impl Step<'_> {
     }
 
     /// Abandons this node's round if another proposer's `ballot` is higher (§2.5), and retries with
-    /// a new round. The retry waits for a backoff if `back_off` is set; otherwise two dueling
-    /// proposers can livelock (§2.4).
+    /// a new round. The retry waits for a backoff if `proposer_backoff` is set; otherwise two
+    /// dueling proposers can livelock (§2.4).
     fn abandon_if_preempted(&mut self, ballot: Ballot) {
         if self.state.round.as_ref().is_none_or(|round| round.ballot >= ballot) {
             return;

@@ -149,7 +149,7 @@ impl ActiveByzantineFault {
     /// Returns whether this fault alters messages sent to `receiver`.
     pub fn alters_messages_to(&self, receiver: Address) -> bool {
         match &self.behavior {
-            // `Tell` forges messages. Without a target, it forges those to everyone.
+            // Without a target, the node forges its messages to everyone.
             Lie::Forge { to: None, .. } => true,
             Lie::Forge { to: Some(target), .. } => target.members().contains(&receiver),
             _ => false,

@@ -94,7 +94,7 @@ impl Kernel {
         if !who.is_node() || who.index() >= self.node_count {
             return;
         }
-        // Only `Tell` forges messages, so the kind is a placeholder for the other behaviors.
+        // Only `Forge` forges messages, so the kind is a placeholder for the other behaviors.
         let lie_kind = if let Lie::Forge { kind, .. } = lie { *kind } else { LieKind::Opposite };
         let signer = ByzantineSigner::new(who, lie_kind, colluders.to_vec());
         let active = ActiveByzantineFault { fault, applied, behavior: lie.clone(), signer };

@@ -200,8 +200,8 @@ pub(super) fn has_fix(context: &Context<'_>) -> Result<(), Text> {
         return Ok(());
     }
 
-    // A finished search has no best fix, though it may describe (`said`) changes that helped.
-    // Without a search, the command may start one, unless there is nothing to fix.
+    // A finished search has no best fix, though it may describe changes that helped. Without a
+    // search, the command may start one, unless there is nothing to fix.
     match search {
         Some(search) if search.summary.is_empty() => Err(NO_FIX),
         Some(_) => Err("No safe fix was confirmed."),

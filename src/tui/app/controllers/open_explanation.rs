@@ -3,7 +3,7 @@
 //! The panel (`Overlay::Why`) has pages, listed in `lab.why.questions`. Most are about one
 //! `Finding`, which is an error or a failure that a checker has reported. Opening a page starts a
 //! cause analysis, which reruns the simulation. Its result is a `Chain` from fault to failure,
-//! cached in `lab.chains` with the one shown first. The search for a fix starts after that.
+//! cached in `lab.explanations` with the one shown first. The search for a fix starts after that.
 
 use super::explanation_jumps::{handle_jump_key, jump_to_sentence};
 use super::{drive_lesson, pending_request, try_fix};

@@ -4,7 +4,7 @@
 //!
 //! - `Variant`: the menu of a failure class's faults, such as the kinds of partition.
 //! - `Text`: a time, a seed, the reason for an answer, or a talk's vote counts.
-//! - `Branch` and `Other`: the lists of the run's branches and of comparisons.
+//! - `Branch` and `Comparison`: the lists of the run's branches and of comparisons.
 //! - `Leave`: the confirmation before unsaved work is lost.
 
 use super::{drive_lesson, manual, talk_votes, what_if};

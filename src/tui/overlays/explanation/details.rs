@@ -2,8 +2,8 @@
 //! how the cause was confirmed, and all the fixes that reruns have found.
 //!
 //! A `Chain` leads from the responsible faults to one *finding*, a report that a checked property
-//! was violated. While `lab.inquiry` is set, reruns are still confirming the chain. Further reruns,
-//! the *remedy search*, then look for a setting that fixes the failure.
+//! was violated. While `lab.analysis` is set, reruns are still confirming the chain. Further
+//! reruns, the *remedy search*, then look for a setting that fixes the failure.
 
 use super::GUTTER;
 use super::causal_chain_sections::{Section, sections};

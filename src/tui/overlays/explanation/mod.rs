@@ -6,7 +6,7 @@
 //!
 //! The screen can have several pages. The first may be a *recap* of what the lab has narrated so
 //! far. The others each explain one *finding*, a report that a checked property was violated.
-//! Reruns in the background confirm its cause (`lab.inquiry`), and then search for a fix (the
+//! Reruns in the background confirm its cause (`lab.analysis`), and then search for a fix (the
 //! *remedy search*). `Lab` is the open run, and `lab.why` is the state of this screen.
 
 mod causal_chain_sections;

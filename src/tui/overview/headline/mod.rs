@@ -130,7 +130,7 @@ pub(in crate::tui) fn word(assessment: &Assessment<'_>) -> &'static str {
         State::Armed => "ARMED",
         State::Unnoticed => "CRASHED",
         State::Detected => "DETECTED",
-        // `loud` gives the fault's own word in capitals, such as CRASHED.
+        // `headline_word` gives the fault's own word in capitals, such as CRASHED.
         State::Injected => assessment
             .fault()
             .map_or("", |assessed| fault_descriptions::headline_word(&assessed.fault.spec)),

@@ -127,8 +127,8 @@ fn is_retry(message: &Message<'_>) -> bool {
 
 /// Returns the caption of a local event at a node or client.
 pub(super) fn local_event_caption(record: &Record, window: &TraceWindow<'_>) -> Caption {
-    // `Life` is a change of process state. `Active` is the colour of an active fault, and marks its
-    // direct effects: a crash, a pause, and corrupted or lost state.
+    // `StateChanged` is a change of process state. `Active` is the colour of an active fault, and
+    // marks its direct effects: a crash, a pause, and corrupted or lost state.
     let style = match &record.what {
         EventKind::StateChanged(ProcessState::Up)
         | EventKind::Switched { .. }

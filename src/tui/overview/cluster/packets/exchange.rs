@@ -99,7 +99,7 @@ pub(super) fn recent(frame: &Frame<'_>, paths: &[MessagePath]) -> Vec<Message> {
     let end_of = |path: &MessagePath| path.ended_at().unwrap_or(frame.now());
 
     // The last exchange is what ended shortly before the newest message did: within the network's
-    // longest latency, or within `glow`, the least time for which a message is visible.
+    // longest latency, or within `min_visible_time`, the least time for which a message is visible.
     let last_end = between_nodes.clone().map(end_of).max().unwrap_or(frame.now());
     let longest_latency = frame.session().scenario().network.longest_latency();
     let last_exchange_start = ago(last_end, frame.options.min_visible_time.max(longest_latency));
