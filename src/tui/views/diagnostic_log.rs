@@ -65,5 +65,5 @@ fn draw_lines(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
 #[cfg(not(feature = "terminal"))]
 fn draw_lines(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
     let text = "The log is only available in a terminal.";
-    crate::tui::widgets::drawing::put(buf, area, 0, text, options.ink(StyleRole::Muted));
+    crate::tui::widgets::drawing::put(buf, area, 0, text, options.style(StyleRole::Muted));
 }

@@ -211,7 +211,7 @@ fn state_row<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, node: &NodeSnapsh
             options,
             "state",
             StyleRole::Active,
-            format!("{}, was {role}", state.word()),
+            format!("{}, was {role}", state.name()),
         ),
     }
 }
