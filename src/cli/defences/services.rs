@@ -228,7 +228,7 @@ fn observe(graph: &ServiceGraph, record: &Record, tally: &mut Tally) {
     let mut call = CallTally { tally, caller, callee };
     match event {
         CallEvent::Failed { why, .. } => {
-            call.observe_failure(why, caller.dependency_spec(dependency_index))
+            call.observe_failure(why, caller.dependency_spec(dependency_index));
         }
         CallEvent::Hedged { .. } => call.count(Guard::Hedge),
         CallEvent::FellBack { .. } => call.count(Guard::Fallback),

@@ -94,6 +94,7 @@ pub(crate) fn protocol_paths(protocol: &ProtocolSpec) -> Vec<&'static str> {
     of_protocol(protocol).iter().map(|(path, _)| *path).collect()
 }
 
+#[allow(clippy::match_wildcard_for_single_variants, reason = "a protocol need not offer any")]
 const fn of_protocol(protocol: &ProtocolSpec) -> &'static [PathAndTitle] {
     const ELECTION: PathAndTitle = ("election_timeout", "election timeout");
     const HEARTBEAT: PathAndTitle = ("heartbeat", "heartbeat interval");

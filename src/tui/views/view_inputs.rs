@@ -29,7 +29,7 @@ pub struct RunView<'a> {
     pub chains: &'a [Chain],
 }
 
-impl<'a> RunView<'a> {
+impl RunView<'_> {
     /// A plainer name for [`RunView::terminology`].
     pub(crate) fn terminology(&self) -> &'static Terminology {
         &self.session.scenario().protocol.entry().terminology

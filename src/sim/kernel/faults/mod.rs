@@ -50,7 +50,7 @@ impl Kernel {
         let state = InjectedFault {
             record: injected,
             duration: plan.duration,
-            follow_ups: plan.follow_ups.to_vec(),
+            follow_ups: plan.follow_ups.clone(),
             bake_time: plan.bake_time,
             changed: Vec::new(),
         };
