@@ -51,7 +51,9 @@ fn results_survive_a_kill_and_two_instances_and_leave_lessons_alone() {
     };
     let stored = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/stored/progress/middle.json");
     std::fs::copy(stored, &file).expect("copied");
-    let before = read();
+    let mut before = read();
+    // Progress is always written in the latest version.
+    before["version"] = 2.into();
     let data = [("FAULTLAB_DATA", folder.path().to_str().expect("a plain name"))];
     let start =
         |arguments: &[&str]| Pty::start(env!("CARGO_BIN_EXE_faultlab"), arguments, &data, (80, 24));

@@ -132,8 +132,11 @@ fn stored_progress_loads_and_lessons_resume() {
             let now = tutor.progress();
             assert_eq!((&now.answers, now.finished), (&kept.answers, kept.finished), "{file}");
             assert!(now.reached >= kept.reached, "{file}");
-            // This sample's exercise is never edited, so the learner is back in the very same run.
-            assert!(file != "own-lesson" || now.resume_point == kept.resume_point);
+            // This sample's exercise is never edited, so each action is replayed at its own time.
+            if file == "own-lesson" {
+                let [replayed, saved] = [now, kept].map(|it| it.resume_point.expect("it has one"));
+                assert_eq!(replayed.commands, saved.commands);
+            }
         }
     }
 }
@@ -192,11 +195,7 @@ fn the_files_of_later_releases_open() {
                 let saved: SavedTalk = ron::from_str(&text).unwrap_or_else(|it| fails(&it));
                 assert_eq!((saved.talk.as_str(), saved.votes.len()), ("silence", 1));
             }
-            "progress" => {
-                let progress = Progress::read(&text).unwrap_or_else(|it| fails(&it));
-                let json = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok();
-                assert_eq!(json(&progress.write()), json(&text), "nothing is lost");
-            }
+            "progress" => super::stored::assert_text_round_trips(&text),
             _ => fails(&"no test reads this sample"),
         }
     }

@@ -385,7 +385,7 @@ fn scenarios() -> Vec<(String, Scenario)> {
         let entries = std::fs::read_dir(folder).expect("the folder is part of the project");
         entries.map(|entry| entry.expect("an entry").path())
     };
-    let topics = list(folder).filter(|topic| !topic.ends_with("former"));
+    let topics = list(folder).filter(|topic| topic.is_dir() && !topic.ends_with("former"));
     let paths: BTreeSet<PathBuf> = topics.flat_map(list).collect();
     assert_eq!(paths.len(), faultlab::lab::scenario::builtin::SCENARIOS.len());
     let read = |path: PathBuf| {

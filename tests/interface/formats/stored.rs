@@ -76,12 +76,16 @@ pub fn progress_of(file: &str, lesson: &str) -> Result<LessonProgress, String> {
 }
 
 pub fn assert_progress_round_trips(file: &str) {
-    let stored = read(file);
+    assert_text_round_trips(&read(file));
+}
+
+/// Checks that reading and writing progress loses nothing.
+pub fn assert_text_round_trips(stored: &str) {
     let json = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok();
     // Progress is always written in the latest version.
-    let mut expected = json(&stored).expect("it is JSON");
+    let mut expected = json(stored).expect("it is JSON");
     expected["version"] = 2.into();
-    assert_eq!(json(&Progress::read(&stored).expect("it is valid").write()), Some(expected));
+    assert_eq!(json(&Progress::read(stored).expect("it is valid").write()), Some(expected));
 }
 
 /// The lesson was left some steps after its last answer, so it goes back to that, and says so.

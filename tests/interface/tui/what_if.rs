@@ -237,7 +237,7 @@ fn an_incident_shows_a_typed_setting_beside_its_baseline() {
     }
     state.toast = None;
     shows(&mut state, ["WHAT IF: resolver.cache.ttl = 60s (1h of the outage)"]);
-    assert!(own(&state).scenario().to_ron().contains("fresh: \"1m\""));
+    assert!(own(&state).scenario().to_ron().contains("ttl: \"1m\""));
     assert_eq!(play(&mut state, "esc"), before);
 }
 
