@@ -359,8 +359,10 @@ fn current_and_former_field_names_give_the_same_scenario() {
     assert_eq!(scenario, read(&text(former, &[], 1)));
     let saved = scenario.to_ron();
     let graph = faultlab::lab::write_ron(&scenario.protocol).expect("it is plain data");
-    for name in former.split(['(', ' ']).filter(|word| word.ends_with(':') && !word.contains('"')) {
-        assert!(!graph.contains(&format!(" {name}")), "`{name}` is a former name:\n{graph}");
+    let has_word = |text: &str, word: &str| text.split(['(', ' ']).any(|it| it == word);
+    let names = former.split(['(', ' ']).filter(|word| word.ends_with(':') && !word.contains('"'));
+    for name in names.filter(|name| !has_word(current, name)) {
+        assert!(!has_word(&graph, name), "`{name}` is a former name:\n{graph}");
     }
     assert_eq!(read(&saved), scenario);
     // Saved scenarios can have both names of the service time, of which the current one counts.
