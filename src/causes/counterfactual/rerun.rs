@@ -223,7 +223,11 @@ pub struct Retrial {
 }
 
 impl Retrial {
-    /// Like [`Retrial::new`], but can run a custom protocol.
+    /// Prepares the rerun that answers `question`.
+    ///
+    /// A rerun that only checks whether the finding recurs stops shortly after the finding's
+    /// original time. Other reruns, such as one with a mechanism disabled, continue to the end of
+    /// the original run, because new failures may appear late.
     pub(crate) fn from_setup(setup: &RerunSetup<'_>, question: &Question) -> Retrial {
         let until = match question {
             Question::Without(_) | Question::AsWritten(_) => setup.criteria.until,

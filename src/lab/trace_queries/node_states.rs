@@ -31,7 +31,7 @@ const SIGNALS_MAX: usize = 2_000;
 /// Number of records before a history that are searched for votes on transactions.
 const VOTES_LOOKBACK: u32 = 2_000;
 
-/// The state that a lifeline shows. If several hold, [`StateHistory::lasting`] picks one.
+/// The state that a lifeline shows. If several hold, [`StateHistory::lifeline_state`] picks one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LifelineState {
     Crashed,

@@ -72,7 +72,7 @@ impl Input {
         }
     }
 
-    /// Like [`Input::next`], with the time at which each event was read.
+    /// Waits for events, and adds each to `events` with the time at which it was read.
     pub(crate) async fn next_timed(&mut self, events: &mut Vec<TimedEvent>) -> usize {
         let mut batches = Vec::new();
         tokio::select! {

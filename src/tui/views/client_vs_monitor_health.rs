@@ -338,7 +338,7 @@ fn seconds(span: Span) -> String {
 }
 
 /// The statuses that a monitor's summary row lists, in display order, each with its description.
-/// The row puts the name of the monitor's probe before the description: "<probe> passes, client
+/// The row puts the name of the monitor's probe before the description: "PROBE passes, client
 /// requests fail".
 const SUMMARY_STATUSES: [(Status, &str); 6] = [
     (Status::Gray, "passes, client requests fail"),
