@@ -6,11 +6,11 @@
 use std::fmt::Write;
 use std::time::{Duration, Instant as Wall};
 
-use faultlab::causes::{CauseAnalysis, Remedies, episodes};
-use faultlab::lab::scenario::builtin;
-use faultlab::lab::{Session, read_scenario};
-use faultlab::oracles::Severity;
-use faultlab::sim::Instant;
+use faultlab_analysis::causes::{CauseAnalysis, Remedies, episodes};
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{Session, read_scenario};
+use faultlab_protocols::oracles::Severity;
+use faultlab_sim::Instant;
 
 fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
     let start = Wall::now();

@@ -5,11 +5,11 @@
 
 use std::time::{Duration, Instant};
 
-use faultlab::tui::app::draw;
-use faultlab::tui::input::Code;
-use faultlab::tui::screen_context::builtin_content;
-use faultlab::tui::screen_context::startup_options::Options;
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::{self, draw};
+use faultlab::testing::input::Code;
+use faultlab::testing::screen_context::builtin_content;
+use faultlab::testing::screen_context::startup_options::StartupOptions;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -21,7 +21,7 @@ fn timed(work: impl FnOnce()) -> Duration {
 
 fn main() {
     let start = builtin_content::named("facebook-2021").expect("it is built in");
-    let mut state = State::new(start, Options::default());
+    let mut state = State::new(start, StartupOptions::default());
     // Simulate the whole incident in one tick. A tick runs until its closure reports that the
     // frame's time is up, and this closure never does.
     let day = timed(|| app::tick(&mut state, 0, &mut || false));

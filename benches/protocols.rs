@@ -7,10 +7,10 @@ use std::hint::black_box;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant as Wall};
 
-use faultlab::lab::Trial;
-use faultlab::lab::scenario::{Scenario, build_simulation};
-use faultlab::protocols::{self, Entry, PROTOCOLS};
-use faultlab::sim::{Instant, TraceLevel, TraceSink};
+use faultlab_lab::Trial;
+use faultlab_lab::scenario::{Scenario, build_simulation};
+use faultlab_protocols::protocols::{self, Entry, PROTOCOLS};
+use faultlab_sim::{Instant, TraceLevel, TraceSink};
 
 /// Virtual time simulated in each run.
 const RUNS_FOR: Instant = Instant(10_000_000);

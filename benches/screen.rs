@@ -6,16 +6,16 @@
 
 use std::time::{Duration, Instant as Wall};
 
-use faultlab::faults::{Cut, FaultSpec, Target};
-use faultlab::lab::scenario::{TopologySpec, builtin};
-use faultlab::lab::{RunCommand, Scenario, Session, read_scenario};
-use faultlab::protocols::ProtocolSpec;
-use faultlab::protocols::raft::RaftSpec;
-use faultlab::sim::Span;
-use faultlab::tui::input::keymap::Keymap;
-use faultlab::tui::lab::build_control_hints;
-use faultlab::tui::overview::Controls;
-use faultlab::tui::{RunView, Theme, ViewOptions, overview};
+use faultlab::testing::input::keymap::Keymap;
+use faultlab::testing::lab::build_control_hints;
+use faultlab::testing::overview::{self, Controls};
+use faultlab::testing::{RunView, Theme, ViewOptions};
+use faultlab_lab::scenario::{TopologySpec, builtin};
+use faultlab_lab::{RunCommand, Scenario, Session, read_scenario};
+use faultlab_protocols::faults::{Cut, FaultSpec, Target};
+use faultlab_protocols::protocols::ProtocolSpec;
+use faultlab_protocols::protocols::raft::RaftSpec;
+use faultlab_sim::Span;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -46,7 +46,13 @@ fn frame(session: &Session, theme: &Theme, controls: Option<&Controls<'_>>, buff
     match controls {
         Some(controls) => overview::draw(&run_view, &options, controls, buffer.area, buffer, hits),
         None => {
-            faultlab::tui::overview::details::draw(&run_view, &options, buffer.area, buffer, hits);
+            faultlab::testing::overview::details::draw(
+                &run_view,
+                &options,
+                buffer.area,
+                buffer,
+                hits,
+            );
         }
     }
 }

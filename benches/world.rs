@@ -11,15 +11,15 @@ use std::hint::black_box;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant as Wall};
 
-use faultlab::lab::scenario::{build_simulation, builtin};
-use faultlab::lab::{Scenario, Seek, Session, Trial, read_scenario};
-use faultlab::oracles::state::client_history::History;
-use faultlab::protocols::ProtocolSpec;
-use faultlab::protocols::raft::RaftSpec;
-use faultlab::sim::rng::mix;
-use faultlab::sim::{Instant, Record, TraceLevel, TraceSink};
-use faultlab::workloads::WorkloadSpec;
-use faultlab::workloads::register::RegisterSpec;
+use faultlab_lab::scenario::{build_simulation, builtin};
+use faultlab_lab::{Scenario, Seek, Session, Trial, read_scenario};
+use faultlab_protocols::oracles::state::client_history::History;
+use faultlab_protocols::protocols::ProtocolSpec;
+use faultlab_protocols::protocols::raft::RaftSpec;
+use faultlab_protocols::workloads::WorkloadSpec;
+use faultlab_protocols::workloads::register::RegisterSpec;
+use faultlab_sim::rng::mix;
+use faultlab_sim::{Instant, Record, TraceLevel, TraceSink};
 
 /// Number of events per run.
 const EVENTS: u64 = 200_000;
@@ -180,7 +180,7 @@ fn history(operations: usize) -> Vec<Record> {
     let mut returned = 0;
     let mut trial = Trial::new(&scenario(), 3, TraceLevel::Milestones);
     trial.run(Instant(u64::MAX), |record, _| {
-        if matches!(record.what, faultlab::sim::EventKind::Client(_)) {
+        if matches!(record.what, faultlab_sim::EventKind::Client(_)) {
             records.push(record.clone());
             returned += 1;
         }
@@ -207,7 +207,9 @@ fn raft_with_records() -> u64 {
 #[divan::bench]
 fn linearizable_5000_operations_10_keys(bencher: divan::Bencher) {
     let operations = History::whole(&history(5_000));
-    bencher.bench(|| faultlab::oracles::failures::linearizable::check(black_box(&operations)));
+    bencher.bench(|| {
+        faultlab_protocols::oracles::failures::linearizable::check(black_box(&operations))
+    });
 }
 
 fn main() {

@@ -3,19 +3,18 @@
 //! `screenshots/render.sh [FOLDER]` runs it. The output is the same bytes every time.
 
 use std::collections::BTreeMap;
-
 use std::path::PathBuf;
 
-use faultlab::lab::read_scenario;
-use faultlab::lab::scenario::builtin;
-use faultlab::sim::Span;
-use faultlab::tui::app::controllers::{design, on_call, open_home_selection};
-use faultlab::tui::app::draw;
-use faultlab::tui::export::svg::{ExportPalette, svg};
-use faultlab::tui::input::Code;
-use faultlab::tui::screen_context::builtin_content;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::controllers::{design, on_call, open_home_selection};
+use faultlab::testing::app::{self, draw};
+use faultlab::testing::export::svg::{ExportPalette, svg};
+use faultlab::testing::input::Code;
+use faultlab::testing::screen_context::builtin_content;
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab_lab::read_scenario;
+use faultlab_lab::scenario::builtin;
+use faultlab_sim::Span;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
@@ -29,16 +28,16 @@ const PLAYED_MILLIS: u64 = 200;
 /// The on-call case that is shown, and the keys that select a node and probe it.
 const ON_CALL: (&str, &str) = ("oncall-4817", "jjjjpr");
 
-fn open(start: Start) -> State {
+fn open(start: StartScreen) -> State {
     let list_home_entries =
         || [builtin_content::course(&BTreeMap::new(), 0), builtin_content::scenarios()].concat();
-    let options = Options { list_home_entries, ..Options::default() };
+    let options = StartupOptions { list_home_entries, ..StartupOptions::default() };
     State::new(start, options)
 }
 
 fn lab(name: &str) -> State {
     let text = builtin::find(name).expect("a built-in scenario");
-    open(Start::lab(read_scenario(name, text).expect("a valid scenario"), 1, name))
+    open(StartScreen::lab(read_scenario(name, text).expect("a valid scenario"), 1, name))
 }
 
 /// Presses keys, simulates some time, and lets background work such as reruns finish.
@@ -59,7 +58,7 @@ fn play(state: &mut State, keys: &str, millis: u64) {
 /// Returns the first brief, after a test of three Raft nodes in two zones.
 fn defeated_design() -> Result<State, Box<dyn std::error::Error>> {
     use Code::{Down, Enter, Right};
-    let mut state = open(Start::Home);
+    let mut state = open(StartScreen::Home);
     design::open_link(&mut state, "design-zones").ok_or("not a link to a brief")??;
     state.size = (120, 36);
     play(&mut state, "1", 0);
@@ -83,7 +82,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let folder = PathBuf::from(std::env::args_os().nth(1).ok_or("usage: screenshots FOLDER")?);
     let write =
         |name: &str, picture: String| std::fs::write(folder.join(format!("{name}.svg")), picture);
-    let mut home = open(Start::Home);
+    let mut home = open(StartScreen::Home);
     open_home_selection::list(&mut home);
     let paper = ExportPalette::of(&home.theme);
     write("home", svg(&screen(&mut home, (100, 30)), &paper))?;
@@ -103,7 +102,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     write("experiment", svg(&blocked_transaction(), &paper))?;
     write("lesson", svg(&two_liars()?, &paper))?;
-    let mut case = open(Start::Home);
+    let mut case = open(StartScreen::Home);
     on_call::open_link(&mut case, ON_CALL.0).ok_or("not a link to a case")??;
     play(&mut case, "", 0);
     play(&mut case, ON_CALL.1, 0);
@@ -128,7 +127,7 @@ fn blocked_transaction() -> Buffer {
 fn two_liars() -> Result<Buffer, &'static str> {
     const KEYS_MAX: usize = 80;
     const SIZE: (u16, u16) = (100, 30);
-    let mut lesson = open(Start::Lesson("what-if-it-lies".to_owned()));
+    let mut lesson = open(StartScreen::Lesson("what-if-it-lies".to_owned()));
     for _ in 0..KEYS_MAX {
         let shown = screen(&mut lesson, SIZE);
         let text: String = shown.content.iter().map(Cell::symbol).collect();

@@ -37,16 +37,15 @@
 //!
 //! | To | Use |
 //! |---|---|
-//! | Read a scenario, run it and replay it | [`lab`] |
+//! | Read a scenario and run it | [`lab`] |
 //! | Choose a fault | [`faults`] |
 //! | Check a property | [`oracles`] |
 //! | Explain a failure | [`causes`] |
 //! | Write a protocol, or read the trace | [`sim`] |
-//! | Configure a built-in protocol, its mechanisms or its clients | [`protocols`], [`mechanisms`], [`workloads`] |
-//! | Run many seeds | [`experiments`] |
+//! | Open a run in the lab | [`tui`] |
 //!
-//! `cli`, [`tui`], [`lessons`] and [`talks`] mainly serve the `faultlab` program, and may change in
-//! any release. Most users need only `tui::run`, which opens a session in the lab.
+//! These types come from the `faultlab-*` crates, which promise nothing. So rely only on the
+//! methods and fields that `docs/library.md` and the examples show.
 //!
 //! # Your own protocol
 //!
@@ -64,40 +63,18 @@
 #![cfg_attr(not(feature = "terminal"), allow(dead_code))]
 #![cfg_attr(not(test), deny(clippy::disallowed_names))]
 
-/// Like `debug_assert!`, but also checked in the unit tests, whose profiles turn that off.
-macro_rules! invariant {
-    ($($condition:tt)*) => {
-        if cfg!(any(test, debug_assertions)) {
-            assert!($($condition)*);
-        }
-    };
-}
-
-pub mod causes;
 #[cfg(feature = "terminal")]
+#[doc(hidden)]
 pub mod cli;
-mod design;
-mod english;
-pub mod experiments;
-pub mod faults;
-mod incidents;
-pub mod lab;
-pub mod lessons;
-pub mod mechanisms;
-mod narration;
-mod oncall;
-pub mod oracles;
-pub mod protocols;
 #[cfg(all(doctest, feature = "terminal"))]
 #[path = "../tests/released/examples.rs"]
 mod released;
-#[cfg(test)]
-#[path = "../tests/support/share.rs"]
-mod share;
-pub mod sim;
-pub mod talks;
+#[cfg(feature = "testing")]
+#[doc(hidden)]
+pub mod testing;
 pub mod tui;
-pub mod workloads;
+#[doc(hidden)]
+pub mod web;
 
 /// The names that most programs need: `use faultlab::prelude::*;`.
 pub mod prelude {
@@ -108,5 +85,82 @@ pub mod prelude {
     pub use crate::sim::{
         Address, Event, EventKind, Instant, MessageClass, MessageKind, MessageSummary, NodeStatus,
         Op, Outbox, Outcome, Protocol, ProtocolEvent, Record, Span,
+    };
+}
+
+/// Reading a scenario, and running it.
+pub mod lab {
+    pub use faultlab_lab::{
+        CustomProtocol, Report, RunCommand, Scenario, Seek, Session, Trial, read_ron,
+        read_scenario, write_ron,
+    };
+}
+
+/// The faults that a run can be given, and their targets.
+pub mod faults {
+    pub use faultlab_protocols::faults::{Change, Cut, Effect, FaultSpec, Shift, Target};
+}
+
+/// Explaining a failure.
+pub mod causes {
+    pub use faultlab_analysis::causes::{CauseAnalysis, Chain, Confirmed, Named};
+}
+
+/// Oracles, which read the trace and report violated properties.
+pub mod oracles {
+    pub use faultlab_protocols::oracles::{
+        Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, State, Subject,
+        Subscriptions, Verdict,
+    };
+
+    /// Exports the `KIND` of each built-in oracle in a group, and nothing else of its module.
+    macro_rules! kinds {
+        ($group:ident: $($oracle:ident)*) => {
+            $(pub mod $oracle {
+                pub use faultlab_protocols::oracles::$group::$oracle::KIND;
+            })*
+        };
+    }
+
+    /// The built-in oracles for wrong states inside the cluster.
+    pub mod errors {
+        kinds! {
+            errors:
+            accountability agreement deleted_item_reappears diverged_log election_safety false_alarm
+            false_suspicion generals_ic1 generals_ic2 gray_failure impaired_service integrity
+            lagging_replica leader_append_only leader_completeness log_matching membership_accuracy
+            no_leader one_vote_per_term operators_locked_out overloaded proven_misbehaviour
+            repeated_work stale_leader stale_write state_machine_safety two_leaders
+            unique_prepared_certificate validity
+        }
+    }
+
+    /// The built-in oracles for what clients observe.
+    pub mod failures {
+        kinds! {
+            failures:
+            available durable latency_slo linearizable no_lost_update no_lost_write order_delivery
+            regular_register
+        }
+    }
+
+    /// The built-in oracles for what must happen eventually.
+    pub mod progress {
+        kinds! {
+            progress:
+            consensus_progress convergence eventual_accuracy eventual_delivery
+            membership_completeness message_backlog metastable strong_completeness
+            suspects_failing_service
+        }
+    }
+}
+
+/// Writing a protocol, and reading the trace.
+pub mod sim {
+    pub use faultlab_sim::{
+        Address, ByzantineSigner, CallId, Event, EventId, EventKind, FaultId, Flip, Instant,
+        LieKind, MessageClass, MessageKind, MessageSummary, NodeStatus, Op, Outbox, Outcome,
+        Protocol, ProtocolEvent, Record, Report, Role, Signed, Span, TimerKind, TraceLevel,
+        WriteId,
     };
 }

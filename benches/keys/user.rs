@@ -6,14 +6,15 @@ use std::io::{self, Sink};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use faultlab::lessons::LessonProgress;
-use faultlab::tui::app::controllers::open_home_selection;
-use faultlab::tui::app::state::{OpenScreen, Overlay};
-use faultlab::tui::app::touch_buttons::{self, Button};
-use faultlab::tui::input::Code;
-use faultlab::tui::screen_context::builtin_content;
-use faultlab::tui::terminal::worker;
-use faultlab::tui::{Options, Start, State, app};
+use faultlab::testing::app;
+use faultlab::testing::app::controllers::open_home_selection;
+use faultlab::testing::app::state::Overlay;
+use faultlab::testing::app::touch_buttons::{self, Button};
+use faultlab::testing::input::Code;
+use faultlab::testing::screen_context::{OpenScreen, builtin_content};
+use faultlab::testing::terminal::worker;
+use faultlab::testing::{StartScreen, StartupOptions, State};
+use faultlab_course::lessons::LessonProgress;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::Rect;
 use ratatui::{Terminal, TerminalOptions, Viewport};
@@ -42,8 +43,8 @@ pub fn set_progress(lesson: &str, progress: &LessonProgress) {
     all.insert(lesson.to_owned(), progress.clone());
 }
 
-fn options() -> Options {
-    Options {
+fn options() -> StartupOptions {
+    StartupOptions {
         list_home_entries: || {
             [builtin_content::course(&all_progress(), 0), builtin_content::scenarios()].concat()
         },
@@ -56,7 +57,7 @@ fn options() -> Options {
             set_progress(lesson, progress);
             Ok(())
         },
-        ..Options::default()
+        ..StartupOptions::default()
     }
 }
 
@@ -93,7 +94,7 @@ impl User {
         let backend = CrosstermBackend::new(io::sink());
         let terminal = Terminal::with_options(backend, TerminalOptions { viewport });
         let mut user = User {
-            state: State::new(Start::Home, options()),
+            state: State::new(StartScreen::Home, options()),
             terminal: terminal.expect("a sink takes anything"),
             place: String::new(),
             presses: 0,
@@ -105,7 +106,7 @@ impl User {
 
     /// Starts the program again, with the progress so far. The next keys belong to `place`.
     pub fn go_home(&mut self, place: &str) {
-        self.state = State::new(Start::Home, options());
+        self.state = State::new(StartScreen::Home, options());
         self.state.size = (AREA.width, AREA.height);
         place.clone_into(&mut self.place);
         self.presses = 0;
@@ -189,7 +190,7 @@ impl User {
     }
 
     /// Does what Enter does on the home screen's entry for `start`.
-    pub fn open(&mut self, start: impl Fn() -> Start + Sync) {
+    pub fn open(&mut self, start: impl Fn() -> StartScreen + Sync) {
         self.act("open", |state| state.open(start()));
         self.wait_for_result();
     }

@@ -1,9 +1,10 @@
 //! The keys that a user presses in each part of the program.
 
-use faultlab::lessons::{COURSE, LESSONS, LessonProgress};
-use faultlab::talks::TALKS;
-use faultlab::tui::Start;
-use faultlab::tui::screen_context::builtin_content;
+use faultlab::testing::StartScreen;
+use faultlab::testing::screen_context::builtin_content;
+use faultlab_assets::TALKS;
+use faultlab_course::lessons::LessonProgress;
+use faultlab_lessons::{COURSE, LESSONS};
 
 use crate::user::{self, User};
 
@@ -32,7 +33,7 @@ const INCIDENTS: [&str; 4] = ["facebook-2021", "github-2018", "dynamodb-2015", "
 
 fn open_lesson(user: &mut User, place: &str, name: &str) {
     user.go_home(place);
-    user.open(|| Start::Lesson(name.to_owned()));
+    user.open(|| StartScreen::Lesson(name.to_owned()));
 }
 
 fn open_named(user: &mut User, name: &str) {

@@ -1,12 +1,12 @@
 //! A minimal protocol in which each node replies to every message, for measuring the overhead of
 //! the simulation kernel.
 
-use faultlab::sim::model::disk::DiskSpec;
-use faultlab::sim::{
+use faultlab_protocols::workloads::Actor;
+use faultlab_sim::model::disk::DiskSpec;
+use faultlab_sim::{
     Address, Event, Latency, MessageClass, MessageKind, MessageSummary, Network, NodeStatus,
     Outbox, Protocol, Report, Service, Setup, Sim, Span, TimerKind, Topology, TraceSink, World,
 };
-use faultlab::workloads::Actor;
 
 /// Number of nodes. Each has one message in flight, so the event queue is as large as the heap in
 /// the baseline benchmark, `bare_loop`.

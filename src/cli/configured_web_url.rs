@@ -1,8 +1,10 @@
 //! Finds the URL at which the user hosts faultlab's web build, from `--page` or `page.txt`.
 
+use faultlab_lab::parse::source_map::is_quote;
+use faultlab_sim::lookalikes::is_blank;
+
 use super::{CliError, Result};
 use crate::cli::files;
-use crate::lab::parse::source_map::{is_blank, is_quote};
 
 /// The file in the configuration directory that holds the URL of the web build.
 pub(super) const FILE: &str = "page.txt";

@@ -1,11 +1,12 @@
 //! Counts the events of a run. It uses no oracles and keeps no trace, so it costs a fraction of the
 //! run that a command then reports on.
 
+use faultlab_lab::scenario::build_simulation;
+use faultlab_lab::{Driver, Scenario};
+use faultlab_sim::{Instant, TimedInput, TraceLevel, TraceSink};
+use faultlab_support::english;
+
 use crate::cli::output::progress_line::set_task;
-use crate::english;
-use crate::lab::scenario::build_simulation;
-use crate::lab::{Driver, Scenario};
-use crate::sim::{Instant, TimedInput, TraceLevel, TraceSink};
 
 /// Number of events simulated between updates of the progress line.
 pub(super) const EVENTS_PER_BATCH: u64 = 100_000;

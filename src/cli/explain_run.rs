@@ -12,18 +12,19 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::causes::{
+use faultlab_analysis::causes::{
     Brief, CauseAnalysis, Chain, Episode, FailureProbability, Progress, Remedies, contained,
     episodes, failures_avoided,
 };
+use faultlab_lab::Session;
+use faultlab_protocols::faults::FaultSpec;
+use faultlab_protocols::mechanisms;
+use faultlab_protocols::oracles::client_harm::Harm;
+use faultlab_protocols::oracles::{Severity, Subject, display_names};
+use faultlab_sim::collections::SmallMap;
+use faultlab_sim::{FaultId, Instant};
+
 use crate::cli::output::progress_line::set_task;
-use crate::faults::FaultSpec;
-use crate::lab::Session;
-use crate::mechanisms;
-use crate::oracles::client_harm::Harm;
-use crate::oracles::{Severity, Subject, display_names};
-use crate::sim::collections::SmallMap;
-use crate::sim::{FaultId, Instant};
 
 /// Maximum number of cause chains per run. Each needs its own reruns, so the worst failures are
 /// explained first.

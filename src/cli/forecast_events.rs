@@ -9,11 +9,12 @@
 //! therefore lowers the estimate. In particular, no phase counts for more than the *baseline*, the
 //! same run without faults, because a retry storm or a backlog may end by itself.
 
+use faultlab_lab::Scenario;
+use faultlab_lab::scenario::script::idle::is_script_over;
+use faultlab_protocols::faults::FaultSpec;
+use faultlab_sim::{Input, Instant, Plan, Span, StartCondition, TimedInput};
+
 use super::count_events::{EventCounter, PlannedRun};
-use crate::faults::FaultSpec;
-use crate::lab::Scenario;
-use crate::lab::scenario::script::idle::is_script_over;
-use crate::sim::{Input, Instant, Plan, Span, StartCondition, TimedInput};
 
 /// The estimate must exceed the limit by this factor.
 const SAFETY_FACTOR: f64 = 1.2;
@@ -327,8 +328,9 @@ fn settled_rate(rates: &[f64]) -> Option<f64> {
 
 #[cfg(test)]
 mod tests {
+    use faultlab_lab::read_scenario;
+
     use super::*;
-    use crate::lab::read_scenario;
 
     /// Small enough for the tests to count whole runs.
     const LIMIT: u64 = 1_000_000;

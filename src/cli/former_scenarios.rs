@@ -2,9 +2,10 @@
 //!
 //! A file can *pin* the name of a built-in scenario to a release, as in `"facebook-2021@0.3.0"`.
 
+use faultlab_lab::scenario::revisions;
+use faultlab_support::english;
+
 use super::print_error;
-use crate::english;
-use crate::lab::scenario::revisions;
 
 /// Checks a failing file again with its scenario names pinned to each earlier release. If its text
 /// then `passes`, prints a warning that says how to pin them, and returns `true`.

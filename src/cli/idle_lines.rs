@@ -5,14 +5,15 @@
 //! A *script* is the part of a scenario that directs the run line by line. The *lab*, which is the
 //! interactive screen, can save a session as such a scenario.
 
+use faultlab_course::talks::{IdleLine, Talk};
+use faultlab_lab::parse::source_map::{Step, has_field};
+use faultlab_lab::run_source::SEED;
+use faultlab_lab::scenario::script::{idle, saved_seed};
+use faultlab_lab::{Problem, RunSource, Scenario, read_scenario};
+use faultlab_sim::Span;
+
 use super::print_error;
-use super::resolve_run_argument::{RunSource, SEED, scenario_text};
-use crate::lab::parse::source_map::{Step, has_field};
-use crate::lab::scenario::script::{idle, saved_seed};
-use crate::lab::{Problem, Scenario, read_scenario};
-use crate::sim::Span;
-use crate::talks::IdleLine;
-use crate::talks::Talk;
+use super::resolve_run_argument::scenario_text;
 
 /// Warns of a talk's idle lines, up to the slide with the index `last_slide`.
 pub(super) fn warn_of_talk(argument: &str, talk: &Talk, last_slide: usize) {

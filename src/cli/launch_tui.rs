@@ -2,27 +2,28 @@
 //! itself.
 //!
 //! [`options`] collects the display settings and the callbacks through which the UI does its I/O. A
-//! [`Start`] says which screen or run to show first. [`open`] passes both to the UI.
+//! [`StartScreen`] says which screen or run to show first. [`open`] passes both to the UI.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use crossterm::style::available_color_count;
+use faultlab_assets::THEMES;
+use faultlab_course::lessons::LessonProgress;
+use faultlab_lab::replay::Replay;
+use faultlab_lab::{Homework, RunSource, Session};
 use itertools::Itertools;
 
 use super::commands::{learn, review};
-use super::resolve_run_argument::{Resolved, RunSource};
+use super::resolve_run_argument::{Resolved, apply_settings};
 use super::{CliError, Result, progress_file, resolve_run_argument, talk_state};
 use crate::cli::files;
-use crate::lab::Homework;
-use crate::lab::Session;
-use crate::lab::replay::Replay;
-use crate::lessons::LessonProgress;
 use crate::tui;
 use crate::tui::app::talk_rehearsal;
 use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry, Options, Shared, Start};
-use crate::tui::widgets::theme::THEMES;
+use crate::tui::screen_context::startup_options::{
+    EntryKind, HomeEntry, Shared, StartScreen, StartupOptions,
+};
 
 /// The subdirectory of the data directory that holds saved replays.
 pub(super) const REPLAYS_DIR: &str = "replays";
@@ -88,10 +89,14 @@ fn parse_theme(name: &str) -> std::result::Result<String, String> {
 
 /// Runs the terminal UI until the user quits. `lesson_paths` are the files and directories of the
 /// user's own lessons.
-pub fn open(start: Start, lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> Result<ExitCode> {
+pub fn open(
+    start: StartScreen,
+    lesson_paths: Vec<PathBuf>,
+    display: DisplayOptions,
+) -> Result<ExitCode> {
     let mut options = options(lesson_paths, display);
     // After a hang-up, the student has not seen where their run was saved.
-    if let Start::Homework { homework, .. } = &start
+    if let StartScreen::Homework { homework, .. } = &start
         && has_saved_run(homework)
     {
         options.notice.get_or_insert_with(|| SAVED_HOMEWORK.to_owned());
@@ -107,12 +112,12 @@ pub fn open_with(
     headless_alternative: &str,
     prepare: &(dyn Fn(&mut tui::State) + Sync),
 ) -> Result<ExitCode> {
-    run(Start::Home, options(lesson_paths, display), headless_alternative, prepare)
+    run(StartScreen::Home, options(lesson_paths, display), headless_alternative, prepare)
 }
 
 fn run(
-    start: Start,
-    options: Options,
+    start: StartScreen,
+    options: StartupOptions,
     headless_alternative: &str,
     prepare: &(dyn Fn(&mut tui::State) + Sync),
 ) -> Result<ExitCode> {
@@ -126,7 +131,7 @@ fn run(
 }
 
 /// Builds the options of the UI from the flags, the environment and the configuration files.
-pub fn options(lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> Options {
+pub fn options(lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> StartupOptions {
     // If the keymap cannot be read, start with the default keys and show the error as a notice.
     let mut keymap = None;
     let mut notice = None;
@@ -144,7 +149,7 @@ pub fn options(lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> Options {
     }
 
     let (default_theme, _) = THEMES[0];
-    Options {
+    StartupOptions {
         keys: keymap,
         notice,
         theme: display.theme.or_else(load_theme).unwrap_or_else(|| default_theme.to_owned()),
@@ -279,17 +284,21 @@ fn home_entries() -> Vec<HomeEntry> {
 }
 
 /// Resolves a home screen entry to the lesson or run that it opens.
-fn resolve_entry(kind: EntryKind, name: &str) -> CallbackResult<Start> {
+fn resolve_entry(kind: EntryKind, name: &str) -> CallbackResult<StartScreen> {
     if let Some(lesson) = builtin_content::lesson(kind, name) {
         return Ok(lesson);
     }
     resolve_start(name, None, &[]).map_err(|error| error.to_string())
 }
 
-/// Resolves a command-line argument to a [`Start`], applying the setting overrides.
-pub fn resolve_start(argument: &str, seed: Option<u64>, settings: &[String]) -> Result<Start> {
+/// Resolves a command-line argument to a [`StartScreen`], applying the setting overrides.
+pub fn resolve_start(
+    argument: &str,
+    seed: Option<u64>,
+    settings: &[String],
+) -> Result<StartScreen> {
     let Resolved { source, incident, seed } = resolve_run_argument::resolve(argument, seed)?;
-    let source = source.set(settings)?;
+    let source = apply_settings(source, settings)?;
     // Use the incident's screen only for a scenario that, after the overrides, still has every
     // service that the screen measures. A replay opens as an ordinary run.
     let incident = match &source {
@@ -299,9 +308,9 @@ pub fn resolve_start(argument: &str, seed: Option<u64>, settings: &[String]) -> 
         RunSource::Replay(_) => None,
     };
 
-    let run = Start::of(source, seed)?;
+    let run = StartScreen::of(source, seed)?;
     Ok(match incident {
-        Some(incident) => Start::Incident { incident, run: Box::new(run) },
+        Some(incident) => StartScreen::Incident { incident, run: Box::new(run) },
         None => run,
     })
 }

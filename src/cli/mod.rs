@@ -10,12 +10,12 @@
 //! `Command`, to `dispatch`, and to a list in `tests/interface/smoke.rs`. If it writes files, check
 //! them with `protect_files` first.
 
-pub mod commands;
+pub(crate) mod commands;
 mod configured_web_url;
 mod count_events;
 mod defences;
 mod explain_run;
-pub mod files;
+pub(crate) mod files;
 mod forecast_events;
 mod former_scenarios;
 mod grouped_help;
@@ -43,13 +43,13 @@ use std::process::ExitCode;
 use std::{fmt, io};
 
 use clap::{CommandFactory, Parser, Subcommand};
+use faultlab_lab::Report;
+use faultlab_lab::replay::ReplayError;
 use serde::Serialize;
 
 use self::output::control_characters::{escaped_json, printable};
 use crate::cli::files::FileError;
-use crate::lab::Report;
-use crate::lab::replay::ReplayError;
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 
 /// Exit code for a run that did not meet its expectations.
 pub const NOT_AS_EXPECTED: u8 = 1;
@@ -243,7 +243,7 @@ fn print_damage_warnings() {
 fn dispatch(cli: Cli) -> Result<ExitCode> {
     let mut lesson_paths = commands::learn::check_folder(cli.lessons)?;
     match cli.command {
-        None => launch_tui::open(Start::Home, lesson_paths, cli.display),
+        None => launch_tui::open(StartScreen::Home, lesson_paths, cli.display),
         Some(Command::Lab(args)) => {
             let start = commands::lab::start(&args)?;
             launch_tui::open(start, lesson_paths, args.display.or(cli.display))
@@ -259,7 +259,7 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
             commands::design::run(&args, lesson_paths, args.display.clone().or(cli.display))
         }
         Some(Command::Review(args)) => {
-            launch_tui::open(Start::Review, lesson_paths, args.display.or(cli.display))
+            launch_tui::open(StartScreen::Review, lesson_paths, args.display.or(cli.display))
         }
         Some(Command::Present(args)) => {
             commands::present::run(&args, lesson_paths, args.display.clone().or(cli.display))

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use crate::cli::files;
-use crate::cli::files::ReadResult;
-use crate::lessons::progress::VERSION;
-use crate::lessons::{Damage, LessonProgress, Progress};
+use faultlab_course::lessons::progress::VERSION;
+use faultlab_course::lessons::{Damage, LessonProgress, Progress};
+
+use crate::cli::files::{self, ReadResult};
 use crate::tui::input::forced_exit::WriteGuard;
 
 const PROGRESS_FILE: &str = "progress.json";

@@ -6,19 +6,20 @@
 
 use std::fmt;
 
+use faultlab_lab::scenario::switch_overrides::with_settings;
+use faultlab_lab::service_levels::{Recorder, Stats};
+use faultlab_lab::{Session, Trial};
+use faultlab_protocols::oracles::client_harm::Harm;
+use faultlab_protocols::oracles::finding::{format_exact, format_rounded};
+use faultlab_protocols::protocols::mesh::{
+    CACHE_REFRESH, DependencySpec, HealthCheckSpec, ServiceGraph,
+};
+use faultlab_sim::{Span, TraceLevel};
+use faultlab_support::english;
 use serde_json::{Value, json};
 
 use super::output::service_metrics::service_levels_json::stats;
 use super::output::text_layout::wrap_hanging;
-use crate::english;
-use crate::lab::scenario::ServiceGraph;
-use crate::lab::scenario::switch_overrides::with_settings;
-use crate::lab::service_levels::{Recorder, Stats};
-use crate::lab::{Session, Trial};
-use crate::oracles::client_harm::Harm;
-use crate::oracles::finding::{format_exact, format_rounded};
-use crate::protocols::mesh::{CACHE_REFRESH, DependencySpec, HealthCheckSpec};
-use crate::sim::{Span, TraceLevel};
 
 /// Maximum number of protections to test. Each costs a rerun.
 const CANDIDATES_MAX: usize = 12;

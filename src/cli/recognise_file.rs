@@ -2,11 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use faultlab_course::talks::SavedTalk;
+use faultlab_lab::parse::source_map::{Kind, is_quote, tokens};
+use faultlab_lab::{decode, read_ron};
+
 use super::launch_tui::{KEYMAP_FILE, REPLAYS_DIR, THEME_FILE};
 use super::{configured_web_url, files, progress_file, talk_state};
-use crate::lab::parse::source_map::{Kind, is_quote, tokens};
-use crate::lab::{decode, read_ron};
-use crate::talks::SavedTalk;
 
 /// Lists the paths of all own files. They need not exist.
 pub(super) fn own_files() -> Vec<PathBuf> {

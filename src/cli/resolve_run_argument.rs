@@ -10,25 +10,22 @@
 
 use std::path::Path;
 
+use faultlab_course::talks::{Talk, TalkPosition};
+use faultlab_lab::incidents::{self, Incident};
+use faultlab_lab::parse::source_map::locate;
+use faultlab_lab::parse::translate_ron_errors::a as with_article;
+use faultlab_lab::parse::{FILE_BYTES_MAX, name_lookup};
+use faultlab_lab::replay::token;
+use faultlab_lab::run_source::{is_incident, is_lesson, is_talk, stem};
+use faultlab_lab::scenario::script::saved_seed;
+use faultlab_lab::scenario::switch_overrides::with_settings;
+use faultlab_lab::{Replay, RunSource, ScenarioFile, decode};
+use faultlab_protocols::protocols;
+use faultlab_sim::{Instant, Span};
+
 use super::suggest_command::incident_help;
 use super::{CliError, Result};
 use crate::cli::files;
-use crate::incidents;
-use crate::incidents::Incident;
-pub use crate::lab::RunSource;
-use crate::lab::parse::source_map::locate;
-use crate::lab::parse::translate_ron_errors::a as with_article;
-use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
-use crate::lab::replay::token;
-pub use crate::lab::run_source::{SEED, stem};
-use crate::lab::run_source::{is_incident, is_lesson, is_talk};
-use crate::lab::scenario::builtin;
-use crate::lab::scenario::script::saved_seed;
-use crate::lab::scenario::switch_overrides::with_settings;
-use crate::lab::{Replay, ScenarioFile, decode};
-use crate::protocols;
-use crate::sim::{Instant, Span};
-use crate::talks::{Talk, TalkPosition};
 
 /// The longest run that can be requested. Equal to the maximum length of a scenario.
 const UNTIL_MAX: Span = Span::secs(3_600);
@@ -114,36 +111,33 @@ pub(super) fn read_text(path: &str) -> Result<String> {
     Ok(decode(path, &bytes)?)
 }
 
-impl RunSource {
-    /// Drops the file's `what_if` expectations, for a command that shows only the run itself.
-    pub(super) fn without_what_ifs(mut self) -> RunSource {
-        if let RunSource::Scenario(_, file) = &mut self {
-            file.what_if.clear();
-        }
-        self
+/// Drops the file's `what_if` expectations, for a command that shows only the run itsource.
+pub(super) fn without_what_ifs(mut source: RunSource) -> RunSource {
+    if let RunSource::Scenario(_, file) = &mut source {
+        file.what_if.clear();
     }
+    source
+}
 
-    /// Applies the `--set` overrides to the scenario. The file's what-ifs stay as they were
-    /// written, so a command that judges them must apply them to the new scenario.
-    ///
-    /// # Errors
-    /// Fails if a setting is unknown or invalid, or if the source is a replay, whose settings are
-    /// fixed.
-    pub fn set(self, settings: &[String]) -> Result<RunSource> {
-        if settings.is_empty() {
-            return Ok(self);
-        }
-        let RunSource::Scenario(name, file) = self else {
-            let message =
-                "--set cannot be used with a replay, which has its own settings".to_owned();
-            return Err(CliError::from(message));
-        };
-
-        let settings = settings.join(", ");
-        let changed = with_settings(&file.scenario, &settings);
-        let scenario = changed.map_err(|error| CliError::from(format!("--set: {error}")))?;
-        Ok(RunSource::Scenario(name, Box::new(ScenarioFile { scenario, ..*file })))
+/// Applies the `--set` overrides to the scenario. The file's what-ifs stay as they were
+/// written, so a command that judges them must apply them to the new scenario.
+///
+/// # Errors
+/// Fails if a setting is unknown or invalid, or if the source is a replay, whose settings are
+/// fixed.
+pub(super) fn apply_settings(source: RunSource, settings: &[String]) -> Result<RunSource> {
+    if settings.is_empty() {
+        return Ok(source);
     }
+    let RunSource::Scenario(name, file) = source else {
+        let message = "--set cannot be used with a replay, which has its own settings".to_owned();
+        return Err(CliError::from(message));
+    };
+
+    let settings = settings.join(", ");
+    let changed = with_settings(&file.scenario, &settings);
+    let scenario = changed.map_err(|error| CliError::from(format!("--set: {error}")))?;
+    Ok(RunSource::Scenario(name, Box::new(ScenarioFile { scenario, ..*file })))
 }
 
 /// When a run stops: a duration since its start, or a UTC time during an incident.
@@ -214,7 +208,7 @@ impl Position {
 
 /// Returns the text of the regular file or built-in scenario that an argument names.
 pub(super) fn scenario_text(argument: &str) -> Option<String> {
-    if let Some((_, text)) = builtin::SCENARIOS.iter().find(|(name, _)| *name == argument) {
+    if let Some((_, text)) = faultlab_assets::SCENARIOS.iter().find(|(name, _)| *name == argument) {
         return Some((*text).to_owned());
     }
     if !Path::new(argument).is_file() {
@@ -241,7 +235,7 @@ fn unknown_name_error(name: &str) -> String {
         return name_lookup::unknown("scenario", name, expected, &[]) + &help;
     }
 
-    let scenarios = builtin::SCENARIOS.iter().map(|(name, _)| *name);
+    let scenarios = faultlab_assets::SCENARIOS.iter().map(|(name, _)| *name);
     let protocols = protocols::PROTOCOLS.iter().map(|entry| entry.name);
     let known: Vec<&str> = scenarios.chain(protocols).collect();
     name_lookup::unknown("scenario", name, expected, &known)

@@ -6,15 +6,16 @@
 use std::ops::{ControlFlow, RangeInclusive};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use faultlab_analysis::experiments::harness::trials::parallel_map;
+use faultlab_lab::replay::REPLAY_STEPS_MAX;
+use faultlab_lab::service_levels::{ObjectiveResult, Recorder};
+use faultlab_lab::{ScenarioFile, Trial};
+use faultlab_protocols::oracles::Severity;
+use faultlab_sim::{Instant, Span, TraceLevel};
+use faultlab_support::english;
+
 use super::output::progress_line::set_task;
 use super::{CliError, Result, core_count};
-use crate::english;
-use crate::experiments::harness::trials::parallel_map;
-use crate::lab::replay::REPLAY_STEPS_MAX;
-use crate::lab::service_levels::{ObjectiveResult, Recorder};
-use crate::lab::{ScenarioFile, Trial};
-use crate::oracles::Severity;
-use crate::sim::{Instant, Span, TraceLevel};
 
 /// Interval of simulated time between checks of the event limit.
 const LIMIT_CHECK_INTERVAL: Span = Span::millis(100);

@@ -4,22 +4,23 @@
 //! forecast from samples, and only then an exact count. The other `require_…_within_limit`
 //! functions list the runs in one kind of file.
 
+use faultlab_course::lessons::LessonFile;
+use faultlab_course::lessons::course::Lesson;
+use faultlab_course::lessons::format::ExerciseStep;
+use faultlab_course::talks::cast::CastSource;
+use faultlab_course::talks::{Figure, Talk};
+use faultlab_lab::incidents::Incident;
+use faultlab_lab::replay::REPLAY_STEPS_MAX;
+use faultlab_lab::scenario::overrides;
+use faultlab_lab::{Scenario, ScenarioFile, Session};
+use faultlab_protocols::workloads::WorkloadSpec;
+use faultlab_sim::{Instant, Span};
+use faultlab_support::english;
+
 use super::count_events::{EVENTS_PER_BATCH, EventCounter, PlannedRun};
 use super::forecast_events;
 use crate::cli::output::progress_line::set_task;
 use crate::cli::{CliError, Result};
-use crate::english;
-use crate::incidents::Incident;
-use crate::lab::replay::REPLAY_STEPS_MAX;
-use crate::lab::scenario::overrides;
-use crate::lab::{Scenario, ScenarioFile, Session};
-use crate::lessons::LessonFile;
-use crate::lessons::course::Lesson;
-use crate::lessons::format::ExerciseStep;
-use crate::sim::{Instant, Span};
-use crate::talks::cast::CastSource;
-use crate::talks::{Figure, Talk};
-use crate::workloads::WorkloadSpec;
 
 /// Fails if any of the runs would exceed the limit. Each test is applied to all runs before the
 /// next, so that a refusal does not wait for the count of a long run that fits.

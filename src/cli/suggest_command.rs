@@ -4,13 +4,12 @@
 
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-
-use crate::incidents;
-use crate::lab::RunSource;
-use crate::lab::parse::name_lookup;
-use crate::lab::parse::translate_ron_errors::one_of;
-use crate::lessons::{LESSONS, topics};
-use crate::talks::TALKS;
+use faultlab_assets::TALKS;
+use faultlab_course::lessons::topics;
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::parse::translate_ron_errors::one_of;
+use faultlab_lab::{RunSource, incidents};
+use faultlab_lessons::LESSONS;
 
 /// Adds tips to the error for an unknown subcommand, if another command accepts that name.
 pub(super) fn add_tips(mut error: clap::Error) -> clap::Error {

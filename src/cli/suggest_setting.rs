@@ -4,13 +4,13 @@ use std::ffi::OsString;
 
 use clap::CommandFactory;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use faultlab_lab::read_scenario;
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::scenario::setting_path::TokenizedScenario;
+use faultlab_protocols::mechanisms;
+use faultlab_protocols::protocols::PROTOCOLS;
 
 use super::Cli;
-use crate::lab::read_scenario;
-use crate::lab::scenario::builtin;
-use crate::lab::scenario::setting_path::TokenizedScenario;
-use crate::mechanisms;
-use crate::protocols::PROTOCOLS;
 
 /// Replaces the tip for an unknown flag, if it names a setting and the command has `--set`.
 pub(super) fn add_tip(

@@ -6,10 +6,11 @@
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 
+use faultlab_course::talks::SavedTalk;
+use faultlab_lab::{read_ron, write_ron};
+
 use super::Result;
 use super::files::{self, ReadResult};
-use crate::lab::{read_ron, write_ron};
-use crate::talks::SavedTalk;
 
 pub(super) const STATE_FILE: &str = "talk.ron";
 pub(super) const COMMAND_FILE: &str = "talk-asked";

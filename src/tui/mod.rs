@@ -9,37 +9,34 @@
 //!
 //! CONTRIBUTING.md says how to add a screen or a command.
 
-pub mod app;
+pub(crate) mod app;
 mod background;
-pub mod boards;
+pub(crate) mod boards;
 mod cast;
 pub(crate) mod course;
 pub(crate) mod design;
 mod exercise;
-pub mod export;
-pub mod home;
+pub(crate) mod export;
+pub(crate) mod home;
 pub(crate) mod incident;
-pub mod input;
-pub mod lab;
+pub(crate) mod input;
+pub(crate) mod lab;
+#[cfg(feature = "terminal")]
+mod library_front;
 mod manual;
 pub(crate) mod oncall;
-pub mod overlays;
-pub mod overview;
+pub(crate) mod overlays;
+pub(crate) mod overview;
 mod page;
 pub(crate) mod results;
-pub mod screen_context;
+pub(crate) mod screen_context;
 mod slide;
-pub mod talk;
+pub(crate) mod talk;
 #[cfg(feature = "terminal")]
-pub mod terminal;
-pub mod views;
-pub mod widgets;
+pub(crate) mod terminal;
+pub(crate) mod views;
+pub(crate) mod widgets;
 
-pub use app::state::State;
-pub use screen_context::startup_options::{
-    EntryKind, HomeEntry, Options, Shared, Start, UserLessonFile,
-};
+pub(crate) use app::state::State;
 #[cfg(feature = "terminal")]
-pub use terminal::run;
-pub use views::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
-pub use widgets::theme::Theme;
+pub use library_front::{Options, Start, run};

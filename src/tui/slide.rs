@@ -18,15 +18,15 @@
 //! then share its colour. Drawing the picture decides the colours, so it is drawn before the text.
 //! It returns a `FigureReport`: the colours, the picture's size, and what did not fit.
 
+use faultlab_course::lessons::course::format::View;
+use faultlab_course::lessons::course::markup::Phrase;
+use faultlab_course::talks::Answer;
+use faultlab_course::talks::audience_votes::answer_letter;
+use faultlab_course::talks::cast::{ChainStage, RenderedCast};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr;
 
-use crate::lessons::course::format::View;
-use crate::lessons::course::markup::Phrase;
-use crate::talks::Answer;
-use crate::talks::audience_votes::answer_letter;
-use crate::talks::cast::{ChainStage, RenderedCast};
 use crate::tui::cast::{FAULT_STYLE, motion};
 use crate::tui::course::figure::{self, Figure, FigureReport};
 use crate::tui::screen_context::front::Front;
@@ -36,8 +36,7 @@ use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top, wrapped};
-use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::{Spans, draw_rows, reflow};
+use crate::tui::widgets::spans::{self, Spans, draw_rows, reflow};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The largest size of a slide. A larger screen centres it.

@@ -1,8 +1,8 @@
 //! Helpers that press keys and read the screen.
 
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
-use faultlab::tui::State;
-use faultlab::tui::app::{self, draw};
+use faultlab::testing::State;
+use faultlab::testing::app::{self, draw};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
@@ -22,7 +22,7 @@ pub fn text(state: &mut State, width: u16, height: u16) -> String {
 /// Returns the file of a lesson of the course as it was in format version 2. These stand for users'
 /// own lessons of that version.
 fn former_file(name: &str) -> Option<std::path::PathBuf> {
-    use faultlab::lessons::{COURSE, LESSONS};
+    use faultlab_lessons::{COURSE, LESSONS};
     let prefix = format!("l{:02}", LESSONS[..COURSE].iter().position(|it| it.0 == name)? + 1);
     let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/stored/lessons-2"));
     let mut files = files.expect("the folder is there").flatten();
@@ -31,13 +31,12 @@ fn former_file(name: &str) -> Option<std::path::PathBuf> {
 
 /// Returns the text of a built-in lesson in format version 2.
 pub fn former_text(name: &str) -> String {
-    let current =
-        || faultlab::lessons::LESSONS.iter().find(|it| it.0 == name).expect(name).1.into();
+    let current = || faultlab_lessons::LESSONS.iter().find(|it| it.0 == name).expect(name).1.into();
     former_file(name).map_or_else(current, |it| std::fs::read_to_string(it).expect("it is text"))
 }
 
-pub fn former_lesson(name: &str) -> faultlab::lessons::Exercise {
-    faultlab::lessons::read_lesson(name, &former_text(name))
+pub fn former_lesson(name: &str) -> faultlab_course::lessons::Exercise {
+    faultlab_course::lessons::read_lesson(name, &former_text(name))
         .expect("it is valid")
         .into_exercise()
         .expect("it is an exercise")
@@ -49,7 +48,9 @@ pub fn open_former(name: &str) -> State {
 
 /// Opens a user's own lesson file, or else the built-in lesson with this name.
 pub fn open_lesson(name: &str, file: Option<std::path::PathBuf>) -> State {
-    use faultlab::tui::screen_context::startup_options::{Options, Start, UserLessonFile};
+    use faultlab::testing::screen_context::startup_options::{
+        StartScreen, StartupOptions, UserLessonFile,
+    };
     let read_user_lessons = |files: &[std::path::PathBuf]| {
         let read = |file: &std::path::PathBuf| UserLessonFile {
             name: file.display().to_string(),
@@ -58,9 +59,13 @@ pub fn open_lesson(name: &str, file: Option<std::path::PathBuf>) -> State {
         files.iter().map(read).collect()
     };
     let lesson_paths = Vec::from_iter(file);
-    let start =
-        Start::Lesson(lesson_paths.first().map_or(name.into(), |it| it.display().to_string()));
-    State::new(start, Options { lesson_paths, read_user_lessons, ..Options::default() })
+    let start = StartScreen::Lesson(
+        lesson_paths.first().map_or(name.into(), |it| it.display().to_string()),
+    );
+    State::new(
+        start,
+        StartupOptions { lesson_paths, read_user_lessons, ..StartupOptions::default() },
+    )
 }
 
 /// The first three built-in talks as they were in format version 1, which stand for users' own.
@@ -74,6 +79,6 @@ pub fn former_talk_text(name: &str) -> String {
     std::fs::read_to_string(former_talk_file(name)).expect(name)
 }
 
-pub fn former_talk(name: &str) -> faultlab::talks::Talk {
-    faultlab::talks::read_talk(name, &former_talk_text(name)).expect("it is valid")
+pub fn former_talk(name: &str) -> faultlab_course::talks::Talk {
+    faultlab_course::talks::read_talk(name, &former_talk_text(name)).expect("it is valid")
 }

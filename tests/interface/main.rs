@@ -6,9 +6,8 @@ mod emoji;
 #[cfg(unix)]
 mod pty;
 mod scratch;
-#[path = "../support/share.rs"]
-mod share;
 mod smoke;
+mod web;
 
 mod cli {
     mod audit;
@@ -46,7 +45,6 @@ mod cli {
 }
 
 mod formats {
-    mod aliases;
     mod backward_compatibility;
     mod former_scenarios;
     mod mutations;
@@ -55,9 +53,6 @@ mod formats {
     mod release_0_6;
     mod release_0_7;
     mod release_0_8;
-    mod scenario_files;
-    mod script_lines;
-    mod script_spelling;
     mod stored;
     mod stored_replays;
     mod user_files;
@@ -65,7 +60,6 @@ mod formats {
 
 mod lessons {
     mod claims;
-    mod comparisons;
     mod course;
     mod pictures;
     mod review;

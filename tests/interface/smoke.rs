@@ -6,11 +6,11 @@ use std::fs;
 use std::process::{Command, Stdio};
 
 use crossterm::event::KeyCode;
-use faultlab::lab::read_scenario;
-use faultlab::lab::scenario::builtin;
-use faultlab::protocols::PROTOCOLS;
-use faultlab::sim::{Instant, ProcessState};
-use faultlab::tui::{Options, Start, State};
+use faultlab::testing::{StartScreen, StartupOptions, State};
+use faultlab_lab::read_scenario;
+use faultlab_lab::scenario::builtin;
+use faultlab_protocols::protocols::PROTOCOLS;
+use faultlab_sim::{Instant, ProcessState};
 
 use crate::common::{press, text};
 
@@ -131,7 +131,7 @@ fn every_protocol_runs_and_shows_a_crash_in_each_view() {
     assert!(scenarios.len() >= 14);
     for scenario in scenarios {
         let name = scenario.title.clone();
-        let mut state = State::new(Start::lab(scenario, 1, &name), Options::default());
+        let mut state = State::new(StartScreen::lab(scenario, 1, &name), StartupOptions::default());
         let advance = |state: &mut State, micros| {
             let lab = state.lab.as_mut().expect("it is open");
             lab.simulate_to(Instant(micros), u64::MAX);

@@ -2,8 +2,7 @@
 
 use std::process::{Command, Output, Stdio};
 
-use clap::CommandFactory;
-use faultlab::cli::Cli;
+use faultlab::testing::command_line;
 
 /// Five Raft nodes whose leader is partitioned for three seconds.
 const CUT_OFF: &str = r#"
@@ -53,7 +52,7 @@ const COMMANDS: &[(&str, &str)] = &[
 
 #[test]
 fn subcommands_and_flags_keep_their_names() {
-    let program = Cli::command();
+    let program = command_line();
     for (name, flags) in COMMANDS {
         let command = program.find_subcommand(name).unwrap_or_else(|| panic!("no `{name}`"));
         for flag in flags.split_whitespace() {
@@ -93,7 +92,7 @@ fn arguments_keep_their_form() {
         "--version",
     ] {
         let words = ["faultlab"].into_iter().chain(line.split_whitespace());
-        if let Err(error) = Cli::command().try_get_matches_from(words) {
+        if let Err(error) = command_line().try_get_matches_from(words) {
             assert!(!error.use_stderr(), "faultlab {line}: {error}");
         }
     }

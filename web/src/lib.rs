@@ -4,17 +4,12 @@
 //! user input to it and reads back the screen changes, both as JSON. No generated bindings are
 //! needed, and the only unsafe code is the declarations of the few exported and imported functions.
 
-mod page_events;
-mod storage;
-
 use std::cell::{Cell, RefCell};
-
-use page_events::{Page, Request};
+use std::sync::Once;
 
 thread_local! {
     /// The shared buffer. It holds the latest request, and then the response to it.
     static BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
-    static PAGE: RefCell<Option<Page>> = const { RefCell::new(None) };
     /// Length of the panic message in the buffer, or 0 if there has been no panic.
     static PANIC_MESSAGE_LEN: Cell<usize> = const { Cell::new(0) };
 }
@@ -53,17 +48,13 @@ pub extern "C" fn broke() -> usize {
 /// length.
 #[unsafe(no_mangle)]
 pub extern "C" fn ask() -> usize {
-    let request = BUFFER.with_borrow(|text| serde_json::from_slice::<Request>(text));
-    let answer = PAGE.with_borrow_mut(|page| match (request, &mut *page) {
-        (Ok(Request::Open(opened)), _) => {
-            std::panic::set_hook(Box::new(|info| PANIC_MESSAGE_LEN.set(put(&info.to_string()))));
-            page.insert(Page::open(opened)).draw()
-        }
-        (Ok(request), Some(page)) => page.handle(request),
-        (Ok(_), None) => "\"the page is not open yet\"".to_owned(),
-        (Err(error), _) => serde_json::to_string(&error.to_string()).unwrap_or_default(),
+    static REPORT_PANICS: Once = Once::new();
+    REPORT_PANICS.call_once(|| {
+        std::panic::set_hook(Box::new(|info| PANIC_MESSAGE_LEN.set(put(&info.to_string()))));
     });
-    put(&answer)
+    // The request is taken out, because a panic must be able to write to the buffer.
+    let request = BUFFER.take();
+    put(&faultlab::web::respond(&request, || browser::now()))
 }
 
 fn put(answer: &str) -> usize {

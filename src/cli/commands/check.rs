@@ -20,6 +20,28 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use faultlab_assets::MOMENTS;
+use faultlab_course::lessons::{self, ExerciseStep, LessonFile};
+use faultlab_course::talks::read_talk;
+use faultlab_lab::incidents::scenario_reference::unknown_name_error;
+use faultlab_lab::parse::source_map::Step::{Field, Item};
+use faultlab_lab::parse::source_map::{self, has_field};
+use faultlab_lab::parse::translate_ron_errors::Wording;
+use faultlab_lab::parse::{self, FILE_BYTES_MAX};
+use faultlab_lab::replay::token;
+use faultlab_lab::run_source::{self, is_incident, is_lesson, is_talk};
+use faultlab_lab::scenario::expectations::Spellings;
+use faultlab_lab::scenario::ineffective_settings::warnings;
+use faultlab_lab::scenario::script::saved_seed;
+use faultlab_lab::text::service_levels;
+use faultlab_lab::{
+    Origin, Problem, Replay, Scenario, Session, decode, incidents, read_scenario_file,
+};
+use faultlab_lessons::LESSONS;
+use faultlab_protocols::faults::FaultSpec;
+use faultlab_sim::Instant;
+use faultlab_support::english;
+
 use super::present;
 use crate::cli::files::{self, FolderSearch, Skip};
 use crate::cli::output::progress_line::{note_if_slow, set_task};
@@ -32,29 +54,7 @@ use crate::cli::run_within_event_limit::{
 };
 use crate::cli::{
     BAD_INPUT, CliError, NOT_AS_EXPECTED, Result, former_scenarios, idle_lines, print, print_error,
-    resolve_run_argument,
 };
-use crate::english;
-use crate::faults::FaultSpec;
-use crate::incidents;
-use crate::incidents::scenario_reference::unknown_name_error;
-use crate::lab::parse::source_map::Step::{Field, Item};
-use crate::lab::parse::source_map::{self, has_field};
-use crate::lab::parse::translate_ron_errors::Wording;
-use crate::lab::parse::{self, FILE_BYTES_MAX};
-use crate::lab::replay::token;
-use crate::lab::run_source::{is_incident, is_lesson, is_talk};
-use crate::lab::scenario::builtin;
-use crate::lab::scenario::expectations::Spellings;
-use crate::lab::scenario::ineffective_settings::warnings;
-use crate::lab::scenario::script::moments::MOMENTS;
-use crate::lab::scenario::script::saved_seed;
-use crate::lab::text::service_levels;
-use crate::lab::{Origin, Problem, Replay, Scenario, Session, decode, read_scenario_file};
-use crate::lessons;
-use crate::lessons::{ExerciseStep, LESSONS, LessonFile};
-use crate::sim::Instant;
-use crate::talks::read_talk;
 use crate::tui::app::{layout_warnings, talk_rehearsal};
 use crate::tui::input::keymap::Keymap;
 
@@ -92,7 +92,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     }
     for path in &args.paths {
         let builtin_incident =
-            incidents::INCIDENTS.iter().find(|(name, _)| path == Path::new(name));
+            faultlab_assets::INCIDENTS.iter().find(|(name, _)| path == Path::new(name));
         codes.push(match builtin_incident {
             // A built-in incident can be checked by name, unless a file or folder has that name.
             Some((name, text)) if !path.exists() => {
@@ -120,8 +120,11 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 
 /// Checks the built-in lessons, scenarios and incidents, and returns the highest exit code.
 fn check_builtin_files(seed: Option<u64>) -> Result<u8> {
-    let builtin_files =
-        LESSONS.iter().chain(builtin::SCENARIOS).chain(MOMENTS).chain(&incidents::INCIDENTS);
+    let builtin_files = LESSONS
+        .iter()
+        .chain(faultlab_assets::SCENARIOS)
+        .chain(MOMENTS)
+        .chain(&faultlab_assets::INCIDENTS);
     let mut codes = Vec::new();
     for (name, text) in builtin_files {
         codes.push(check_contents(name, text.as_bytes(), seed)?);
@@ -217,7 +220,7 @@ fn check_contents(name: &str, bytes: &[u8], seed: Option<u64>) -> Result<u8> {
 /// that the file does not meet. The `examine_…` functions below return the same for their kinds.
 fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<String>> {
     let text = decode(name, bytes)?;
-    let seed = chosen_seed.or_else(|| saved_seed(&text)).unwrap_or(resolve_run_argument::SEED);
+    let seed = chosen_seed.or_else(|| saved_seed(&text)).unwrap_or(run_source::SEED);
 
     if token::is_meant(&text) {
         examine_replay(

@@ -7,15 +7,15 @@ use std::fmt::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use faultlab_course::design::attempt::Attempt;
+use faultlab_course::design::{self, Brief};
+use faultlab_lab::Replay;
+use faultlab_support::english;
 use itertools::Itertools;
 
 use crate::cli::launch_tui::{self, DisplayOptions};
 use crate::cli::output::text_layout::{definitions, paragraph};
 use crate::cli::{Result, exit_code, print};
-use crate::design::attempt::Attempt;
-use crate::design::{self, Brief};
-use crate::english;
-use crate::lab::Replay;
 use crate::tui::app::controllers;
 use crate::tui::design::text::{self, Report, Verdict};
 

@@ -10,19 +10,20 @@
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use faultlab_analysis::experiments::Trials;
+use faultlab_analysis::experiments::mechanism_effects::{
+    Comparison, Difference, MechanismRow, Metric, Played, Runs, Trend,
+};
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::run_source;
+use faultlab_protocols::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
+use faultlab_protocols::mechanisms::setting_title;
+use faultlab_support::english;
 use serde_json::{Value, json};
 
 use crate::cli::output::table::{Align, Table};
 use crate::cli::output::text_layout::{definitions, paragraph, wrap_hanging};
-use crate::cli::{Result, core_count, print, print_json_line, resolve_run_argument};
-use crate::english;
-use crate::experiments::Trials;
-use crate::experiments::mechanism_effects::{
-    Comparison, Difference, MechanismRow, Metric, Played, Runs, Trend,
-};
-use crate::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
-use crate::lab::parse::name_lookup;
-use crate::mechanisms::setting_title;
+use crate::cli::{Result, core_count, print, print_json_line};
 
 /// The least width of each metric's column.
 const COLUMN_WIDTHS: [usize; 4] = [11, 12, 16, 16];
@@ -37,7 +38,7 @@ pub struct Args {
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     seeds: u64,
     /// The seed from which the seeds of the runs are derived
-    #[arg(long, default_value_t = resolve_run_argument::SEED)]
+    #[arg(long, default_value_t = run_source::SEED)]
     seed: u64,
     /// Print the result as JSON
     #[arg(long)]

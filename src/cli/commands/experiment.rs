@@ -6,18 +6,18 @@
 
 use std::process::ExitCode;
 
+use faultlab_analysis::experiments::harness::parameter::parameter_title;
+use faultlab_analysis::experiments::studies::incident_what_ifs;
+use faultlab_analysis::experiments::{self, Cell, Outcome, Row};
+use faultlab_lab::incidents::{self, Incident};
+use faultlab_lab::run_source;
+use faultlab_support::english;
+
 use crate::cli::output::incident_report;
 use crate::cli::output::table::{Align, Table};
 use crate::cli::output::text_layout::{paragraph, wrap_hanging};
 use crate::cli::run_within_event_limit::require_incident_within_limit;
 use crate::cli::{Result, core_count, print, print_json_line, resolve_run_argument};
-use crate::english;
-use crate::experiments;
-use crate::experiments::harness::parameter::parameter_title;
-use crate::experiments::studies::incident_what_ifs;
-use crate::experiments::{Cell, Outcome, Row};
-use crate::incidents;
-use crate::incidents::Incident;
 
 /// The arguments of `experiment`.
 #[derive(Debug, clap::Args)]
@@ -31,7 +31,7 @@ pub struct Args {
     #[arg(long)]
     trials: Option<u64>,
     /// The seed from which the seed of each trial is derived
-    #[arg(long, default_value_t = resolve_run_argument::SEED)]
+    #[arg(long, default_value_t = run_source::SEED)]
     seed: u64,
     /// Print the result as JSON
     #[arg(long)]

@@ -3,13 +3,12 @@
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use faultlab_course::lessons::glossary::{self, See, Term};
+use faultlab_lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use itertools::Itertools;
 use serde_json::{Value, json};
 
 use crate::cli::{CliError, Result, print, print_json_line};
-use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
-use crate::lessons::glossary;
-use crate::lessons::glossary::{See, Term};
 use crate::tui::widgets::paragraphs::wrapped;
 
 /// Maximum line width of the output.

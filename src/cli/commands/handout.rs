@@ -7,6 +7,7 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use faultlab_course::talks::{Phase, Talk};
 use ratatui::buffer::Buffer;
 
 use super::present::{self, NamedTalk};
@@ -14,9 +15,8 @@ use crate::cli::output::markdown;
 use crate::cli::output::talk_handout::{Handout, screen_file};
 use crate::cli::protect_files::{GeneratedFile, Output, require_distinct, require_unchanged};
 use crate::cli::{Result, files, idle_lines, print, print_error};
-use crate::talks::{Phase, Talk};
-use crate::tui::app::talk_rehearsal::{KeyTiming, RehearsedScreen};
-use crate::tui::app::{recording, talk_rehearsal};
+use crate::tui::app::recording;
+use crate::tui::app::talk_rehearsal::{self, KeyTiming, RehearsedScreen};
 use crate::tui::export::svg::{ExportPalette, svg};
 
 /// HTML that starts a new printed page, since Markdown has no page break syntax.

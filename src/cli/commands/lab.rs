@@ -1,11 +1,12 @@
 //! `faultlab lab`: opens the lab with a protocol or a scenario.
 
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{RunCommand, Session};
+use faultlab_sim::script::Sentence;
+
 use crate::cli::{CliError, Result, launch_tui};
-use crate::lab::scenario::builtin;
-use crate::lab::{RunCommand, Session};
-use crate::sim::script::Sentence;
 use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 
 /// The arguments of `lab`.
 #[derive(Debug, clap::Args)]
@@ -31,13 +32,13 @@ pub struct Args {
 }
 
 /// Resolves the arguments to the run that the lab opens.
-pub fn start(args: &Args) -> Result<Start> {
+pub fn start(args: &Args) -> Result<StartScreen> {
     if let Some(wanted) = &args.talk {
         let talk = super::present::load_talk(wanted)?.talk;
         return Ok(builtin_content::open_homework(&talk, args.seed)?);
     }
     match launch_tui::resolve_start(&args.what, args.seed, &args.set)? {
-        Start::Replay { .. } | Start::Reopened { .. } => Err(CliError::from(
+        StartScreen::Replay { .. } | StartScreen::Reopened { .. } => Err(CliError::from(
             "expected a scenario, found a replay; use `faultlab replay`".to_owned(),
         )),
         start if args.manual => Ok(with_clock_stopped(start)),
@@ -47,18 +48,20 @@ pub fn start(args: &Args) -> Result<Start> {
 
 /// Stops the clock of a new run, for manual mode. A scenario with a script does that by itself.
 ///
-/// The result is a `Start::Replay`, because that variant carries a session that already exists. An
+/// The result is a `StartScreen::Replay`, because that variant carries a session that already exists. An
 /// incident is opened as its plain run.
-fn with_clock_stopped(start: Start) -> Start {
+fn with_clock_stopped(start: StartScreen) -> StartScreen {
     let (scenario, seed, name) = match start {
-        Start::Lab { scenario, seed, name } if !scenario.is_scripted() => (*scenario, seed, name),
-        Start::ScenarioFile { file, seed, name } if !file.scenario.is_scripted() => {
+        StartScreen::Lab { scenario, seed, name } if !scenario.is_scripted() => {
+            (*scenario, seed, name)
+        }
+        StartScreen::ScenarioFile { file, seed, name } if !file.scenario.is_scripted() => {
             (file.scenario, seed, name)
         }
-        Start::Incident { run, .. } => return with_clock_stopped(*run),
+        StartScreen::Incident { run, .. } => return with_clock_stopped(*run),
         other => return other,
     };
     let mut session = Session::new(scenario, seed);
     session.apply(RunCommand::Script(Sentence::StopClock));
-    Start::Replay { session: Box::new(session), name }
+    StartScreen::Replay { session: Box::new(session), name }
 }

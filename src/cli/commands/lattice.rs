@@ -7,13 +7,14 @@
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use faultlab_analysis::experiments::Trials;
+use faultlab_analysis::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
+use faultlab_lab::run_source;
+use faultlab_support::english;
 use serde_json::json;
 
 use crate::cli::output::text_layout::{definitions, paragraph, wrap_long_lines};
-use crate::cli::{Result, core_count, exit_code, print, print_json_line, resolve_run_argument};
-use crate::english;
-use crate::experiments::Trials;
-use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
+use crate::cli::{Result, core_count, exit_code, print, print_json_line};
 
 /// The arguments of `lattice`.
 #[derive(Debug, clap::Args)]
@@ -22,7 +23,7 @@ pub struct Args {
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     trials: u64,
     /// The seed from which the seed of each run is derived
-    #[arg(long, default_value_t = resolve_run_argument::SEED)]
+    #[arg(long, default_value_t = run_source::SEED)]
     seed: u64,
     /// Print the result as JSON
     #[arg(long)]

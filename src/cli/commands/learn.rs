@@ -2,16 +2,17 @@
 
 use std::path::{Path, PathBuf, absolute};
 
-use crate::cli::files;
-use crate::cli::files::{FileError, is_hidden};
-use crate::cli::resolve_run_argument::{is_file, require_kind, stem};
+use faultlab_course::lessons::{read_lesson, topics};
+use faultlab_lab::decode;
+use faultlab_lab::parse::{FILE_BYTES_MAX, name_lookup};
+use faultlab_lab::run_source::{is_lesson, stem};
+use faultlab_lessons::{COURSE, LESSONS};
+
+use crate::cli::files::{self, FileError, is_hidden};
+use crate::cli::resolve_run_argument::{is_file, require_kind};
 use crate::cli::{CliError, Result, launch_tui};
-use crate::lab::decode;
-use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
-use crate::lab::run_source::is_lesson;
-use crate::lessons::{COURSE, LESSONS, read_lesson, topics};
 use crate::tui::home::user_lessons::in_a_line;
-use crate::tui::screen_context::startup_options::{Start, UserLessonFile};
+use crate::tui::screen_context::startup_options::{StartScreen, UserLessonFile};
 
 /// File extension of lessons.
 const EXTENSION: &str = ".ron";
@@ -31,9 +32,9 @@ pub struct Args {
 
 /// Resolves the lesson to open, or the home screen if none is given. Any lesson directory or file
 /// in the arguments is added to `lesson_paths`, the paths of user-written lessons.
-pub fn start(args: &Args, lesson_paths: &mut Vec<PathBuf>) -> Result<Start> {
+pub fn start(args: &Args, lesson_paths: &mut Vec<PathBuf>) -> Result<StartScreen> {
     lesson_paths.extend(check_folder(args.lessons.clone())?);
-    let Some(wanted) = args.lesson.as_deref() else { return Ok(Start::Home) };
+    let Some(wanted) = args.lesson.as_deref() else { return Ok(StartScreen::Home) };
     if is_file(wanted) {
         lesson_paths.push(PathBuf::from(wanted));
         return start_file(Path::new(wanted));
@@ -47,7 +48,7 @@ pub fn start(args: &Args, lesson_paths: &mut Vec<PathBuf>) -> Result<Start> {
     let name = find_lesson_name(wanted, &user_names)?;
     match user_names.iter().position(|user_name| user_name == name) {
         Some(index) => start_file(user_files[index]),
-        None => Ok(Start::Lesson(name.to_owned())),
+        None => Ok(StartScreen::Lesson(name.to_owned())),
     }
 }
 
@@ -78,12 +79,12 @@ fn numbered_lesson(number: &str) -> Option<&'static str> {
 
 /// Opens a lesson file. It is parsed now, so that any error is printed in full before the UI takes
 /// over the terminal.
-fn start_file(file: &Path) -> Result<Start> {
+fn start_file(file: &Path) -> Result<StartScreen> {
     let name = file.display().to_string();
     let text = decode(&name, &read_lesson_bytes(file)?)?;
     require_kind(&name, &text, "Lesson")?;
     read_lesson(&name, &text)?;
-    Ok(Start::Lesson(absolute_name(file)))
+    Ok(StartScreen::Lesson(absolute_name(file)))
 }
 
 /// Checks the lesson directory that the user gave, if any, and returns it as a list of zero or one

@@ -11,14 +11,15 @@
 
 use std::process::ExitCode;
 
+use faultlab_course::talks;
+use faultlab_lab::run_source::{SEED, is_lesson};
+use faultlab_lab::{Replay, RunSource, Session};
+use faultlab_lessons::LESSONS;
+use faultlab_sim::Instant;
+
 use super::present::{self, NamedTalk};
-use crate::cli::resolve_run_argument::{Position, Resolved, RunSource, SEED};
-use crate::cli::{Result, configured_web_url, print, resolve_run_argument};
-use crate::lab::run_source::is_lesson;
-use crate::lab::{Replay, Session};
-use crate::lessons::LESSONS;
-use crate::sim::Instant;
-use crate::talks;
+use crate::cli::resolve_run_argument::{self, Position, Resolved, without_what_ifs};
+use crate::cli::{Result, configured_web_url, print};
 use crate::tui::screen_context::builtin_content::{self, HOMEWORK_LINK, TALK_LINK};
 
 /// The arguments of `link`.
@@ -133,7 +134,7 @@ fn run_fragment(argument: &str, args: &Args) -> Result<String> {
 /// Plays a run up to `at`, and returns its token. That records today's run, so the recipient of an
 /// older replay gets no note.
 fn token_at(source: RunSource, seed: Option<u64>, at: Instant) -> Result<String> {
-    let run = super::run::run_to_end(source.without_what_ifs(), seed, Some(at))?;
+    let run = super::run::run_to_end(without_what_ifs(source), seed, Some(at))?;
     Ok(Replay::of(&run.session).to_token())
 }
 

@@ -3,16 +3,16 @@
 
 use std::process::ExitCode;
 
+use faultlab_analysis::experiments::harness::parameter::parameter_title;
+use faultlab_analysis::experiments::{self, Experiment};
+use faultlab_course::lessons::read_lesson;
+use faultlab_lab::read_scenario;
+use faultlab_lessons::LESSONS;
+use faultlab_protocols::faults::{CATALOGUE_CAPTION, Class, FAULTS, Variant};
 use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{definitions, wrap_hanging};
 use crate::cli::{Result, print, print_json_line};
-use crate::experiments::harness::parameter::parameter_title;
-use crate::experiments::{self, Experiment};
-use crate::faults::{CATALOGUE_CAPTION, Class, FAULTS, Variant};
-use crate::lab::read_scenario;
-use crate::lab::scenario::builtin;
-use crate::lessons::{LESSONS, read_lesson};
 
 /// The arguments of the list commands.
 #[derive(Clone, Copy, Debug, clap::Args)]
@@ -119,7 +119,7 @@ fn variant_json(variant: &Variant) -> Value {
 /// Lists the built-in scenarios.
 pub fn scenarios(args: Args) -> Result<ExitCode> {
     let mut items = Vec::new();
-    for &(name, text) in builtin::SCENARIOS {
+    for &(name, text) in faultlab_assets::SCENARIOS {
         let description = read_scenario(name, text)?.title;
         let json = json!({ "name": name, "title": description });
         items.push(ListItem { name: name.to_owned(), description, children: Vec::new(), json });

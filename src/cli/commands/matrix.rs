@@ -5,20 +5,21 @@
 
 use std::process::ExitCode;
 
+use faultlab_analysis::experiments::Trials;
+use faultlab_analysis::experiments::matrix::format_results::{CellResult, in_words};
+use faultlab_analysis::experiments::matrix::{Cell, ExpectedOutcome, cells, compute};
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::run_source;
+use faultlab_protocols::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
+use faultlab_protocols::protocols::PROTOCOLS;
+use faultlab_support::english;
 use itertools::Itertools;
 use serde_json::json;
 
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::table::{Align, Table};
 use crate::cli::output::text_layout::{paragraph, wrap_long_lines};
-use crate::cli::{Result, core_count, exit_code, print, print_json_line, resolve_run_argument};
-use crate::english;
-use crate::experiments::Trials;
-use crate::experiments::matrix::format_results::{CellResult, in_words};
-use crate::experiments::matrix::{Cell, ExpectedOutcome, cells, compute};
-use crate::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
-use crate::lab::parse::name_lookup;
-use crate::protocols::PROTOCOLS;
+use crate::cli::{Result, core_count, exit_code, print, print_json_line};
 
 /// The arguments of `matrix`.
 #[derive(Debug, clap::Args)]
@@ -34,7 +35,7 @@ pub struct Args {
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(0..=SEEDS_MAX))]
     seeds: u64,
     /// The seed from which the seed of each variation is derived
-    #[arg(long, default_value_t = resolve_run_argument::SEED)]
+    #[arg(long, default_value_t = run_source::SEED)]
     seed: u64,
     /// Number of threads; it does not affect the result [default: the number of cores]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]

@@ -5,18 +5,18 @@
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::parse::translate_ron_errors::same_name;
+use faultlab_lab::read_scenario;
+use faultlab_lab::scenario::{build_simulation, builtin};
+use faultlab_protocols::mechanisms::{self, Mechanism, catalogue};
+use faultlab_protocols::protocols::PROTOCOLS;
 use itertools::Itertools;
 use serde_json::{Value, json};
 
 use crate::cli::output::table::{Align, Table};
 use crate::cli::output::text_layout::definitions;
 use crate::cli::{CliError, Result, print, print_json_line};
-use crate::lab::parse::name_lookup;
-use crate::lab::parse::translate_ron_errors::same_name;
-use crate::lab::read_scenario;
-use crate::lab::scenario::{build_simulation, builtin};
-use crate::mechanisms::{self, Mechanism, catalogue};
-use crate::protocols::PROTOCOLS;
 
 /// The mechanisms, grouped under the headings that `faultlab mechanisms` prints.
 static GROUPS: [(&str, &[Mechanism]); 16] = [

@@ -26,6 +26,6 @@ pub(crate) mod protocols;
 pub(crate) mod render;
 pub(crate) mod replay;
 pub(crate) mod review;
-pub mod run;
+pub(crate) mod run;
 pub(crate) mod sweep;
 pub(crate) mod tolerance;

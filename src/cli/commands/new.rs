@@ -5,9 +5,6 @@ use std::process::ExitCode;
 
 use crate::cli::protect_files::{Output, require_new};
 use crate::cli::{Result, files, print};
-use crate::incidents;
-use crate::lab::scenario::builtin;
-use crate::{lessons, talks};
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 enum Template {
@@ -34,12 +31,18 @@ pub struct Args {
 /// Creates a file from the chosen template, and prints the command that opens it.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let (default_file, text, next_step) = match args.what {
-        Template::Mesh => ("mesh.ron", builtin::START, "Run it with: faultlab run"),
-        Template::Lesson => ("lesson.ron", lessons::START, "Open it with: faultlab learn"),
-        Template::Incident => {
-            ("incident.ron", incidents::TEMPLATE, "Watch it with: faultlab replay")
+        Template::Mesh => {
+            ("mesh.ron", faultlab_assets::SCENARIO_TEMPLATE, "Run it with: faultlab run")
         }
-        Template::Talk => ("talk.ron", talks::TEMPLATE, "Present it with: faultlab present"),
+        Template::Lesson => {
+            ("lesson.ron", faultlab_assets::LESSON_TEMPLATE, "Open it with: faultlab learn")
+        }
+        Template::Incident => {
+            ("incident.ron", faultlab_assets::INCIDENT_TEMPLATE, "Watch it with: faultlab replay")
+        }
+        Template::Talk => {
+            ("talk.ron", faultlab_assets::TALK_TEMPLATE, "Present it with: faultlab present")
+        }
     };
 
     let file = args.file.clone().unwrap_or_else(|| default_file.into());

@@ -9,19 +9,19 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use faultlab_course::lessons;
+use faultlab_course::oncall::case::dealer::Dealer;
+use faultlab_course::oncall::case::number::{CaseNumber, Level};
+use faultlab_course::oncall::debrief::Debrief;
+use faultlab_course::oncall::investigation::Investigation;
+use faultlab_lab::Replay;
+use faultlab_support::english;
 use itertools::Itertools;
 
 use crate::cli::launch_tui::{self, DisplayOptions};
 use crate::cli::output::oncall_json;
 use crate::cli::output::text_layout::{definitions, paragraph};
 use crate::cli::{Result, print, print_json_line};
-use crate::english;
-use crate::lab::Replay;
-use crate::lessons;
-use crate::oncall::case::dealer::Dealer;
-use crate::oncall::case::number::{CaseNumber, Level};
-use crate::oncall::debrief::Debrief;
-use crate::oncall::investigation::Investigation;
 use crate::tui::app::controllers::on_call;
 use crate::tui::oncall::text::{self, Report};
 

@@ -9,6 +9,19 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use faultlab_assets::TALKS;
+use faultlab_course::lessons::read_lesson;
+use faultlab_course::talks::cast::RehearsalProblem;
+use faultlab_course::talks::{self, IdleLine, Phase, SavedTalk, Talk, read_talk};
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::parse::source_map::locate_field;
+use faultlab_lab::replay::token;
+use faultlab_lab::run_source::{is_incident, is_lesson, is_talk};
+use faultlab_lab::scenario::script;
+use faultlab_lab::{Replay, RunSource, incidents};
+use faultlab_sim::Span;
+use faultlab_support::english;
+
 use crate::cli::output::text_layout::{paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::resolve_run_argument::{is_file, read_text, require_kind};
 use crate::cli::run_within_event_limit::{
@@ -18,22 +31,8 @@ use crate::cli::{
     CliError, NOT_AS_EXPECTED, Result, former_scenarios, idle_lines, launch_tui, print,
     print_error, talk_state,
 };
-use crate::english;
-use crate::incidents;
-use crate::lab::parse::name_lookup;
-use crate::lab::parse::source_map::locate_field;
-use crate::lab::replay::token;
-use crate::lab::run_source::{is_incident, is_lesson, is_talk};
-use crate::lab::scenario::script;
-use crate::lab::{Replay, RunSource};
-use crate::lessons::read_lesson;
-use crate::sim::Span;
-use crate::talks;
-use crate::talks::IdleLine;
-use crate::talks::cast::RehearsalProblem;
-use crate::talks::{Phase, SavedTalk, TALKS, Talk, read_talk};
 use crate::tui::app::talk_rehearsal::{self, RehearsedScreen};
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 use crate::tui::talk::presenter::Presenter;
 
 /// An interrupted talk is resumed if it is reopened within this many seconds of its last slide.
@@ -85,7 +84,7 @@ fn list() -> Result<ExitCode> {
 }
 
 /// Opens a talk where it was interrupted, or at the start.
-fn start(wanted: &str) -> Result<Start> {
+fn start(wanted: &str) -> Result<StartScreen> {
     let NamedTalk { name, talk } = load_talk(wanted)?;
     // Discard any command left over from an earlier talk.
     let _ = talk_state::take_command();
@@ -95,7 +94,7 @@ fn start(wanted: &str) -> Result<Start> {
         Some(saved) if can_resume(&saved, &presenter.name) => presenter.resume(&saved),
         _ => talk_state::clear(),
     }
-    Ok(Start::Talk(Box::new(presenter)))
+    Ok(StartScreen::Talk(Box::new(presenter)))
 }
 
 fn can_resume(saved: &SavedTalk, name: &str) -> bool {
@@ -129,7 +128,7 @@ pub fn load_talk(wanted: &str) -> Result<NamedTalk> {
 
 /// Loads a talk by a built-in name. An incident without a talk of its own gets a generated one.
 fn load_builtin_talk(wanted: &str) -> Result<NamedTalk> {
-    let incidents_without_talks = incidents::INCIDENTS
+    let incidents_without_talks = faultlab_assets::INCIDENTS
         .iter()
         .map(|(name, _)| *name)
         .filter(|name| talks::find(name).is_none());

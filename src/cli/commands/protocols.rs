@@ -7,29 +7,28 @@
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use faultlab_analysis::experiments::matrix::{Cell, cells};
+use faultlab_analysis::narration::lab_experiments::ProtocolExperiments;
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::scenario::Expectation;
+use faultlab_lab::scenario::build_simulation::delivery_properties;
+use faultlab_lab::scenario::script::moments;
+use faultlab_lab::text::message_label;
+use faultlab_lab::write_ron;
+use faultlab_protocols::oracles::display_names::{self, Category};
+use faultlab_protocols::oracles::{self, Kind as PropertyKind, OF_LOAD, OF_MONITORS, Severity};
+use faultlab_protocols::protocols::mesh::config_value_types::Named;
+use faultlab_protocols::protocols::mesh::{DependencySpec, ServiceSpec};
+use faultlab_protocols::protocols::{Entry, PROTOCOLS, ProtocolSpec};
+use faultlab_sim::event_and_timer_text::timer_title;
+use faultlab_sim::{MessageClass, MessageKind, MessageSummary};
+use faultlab_support::english;
 use itertools::Itertools;
 use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{definitions, paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::output::tolerance_table;
 use crate::cli::{Result, print, print_json_line};
-use crate::english;
-use crate::experiments::matrix::{Cell, cells};
-use crate::lab::parse::name_lookup;
-use crate::lab::scenario::Expectation;
-use crate::lab::scenario::build_simulation::delivery_properties;
-use crate::lab::scenario::script::moments;
-use crate::lab::text::message_label;
-use crate::lab::write_ron;
-use crate::narration::lab_experiments::ProtocolExperiments;
-use crate::oracles;
-use crate::oracles::display_names::Category;
-use crate::oracles::{Kind as PropertyKind, OF_LOAD, OF_MONITORS, Severity, display_names};
-use crate::protocols::mesh::config_value_types::Named;
-use crate::protocols::mesh::{DependencySpec, ServiceSpec};
-use crate::protocols::{Entry, PROTOCOLS, ProtocolSpec};
-use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::{MessageClass, MessageKind, MessageSummary};
 
 /// The arguments of `protocols`.
 #[derive(Debug, clap::Args)]
@@ -354,15 +353,16 @@ const fn message_class_name(class: MessageClass) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use faultlab_lab::read_scenario;
+    use faultlab_lab::scenario::build_simulation;
+
     use super::*;
-    use crate::lab::read_scenario;
-    use crate::lab::scenario::build_simulation;
 
     #[test]
     fn the_defaults_of_a_service_can_be_pasted_and_have_the_manuals_names() {
         let text = service_defaults();
         let read =
-            |text| crate::lab::parse::read_ron::<ServiceSpec>("t", text).expect("it is valid");
+            |text| faultlab_lab::parse::read_ron::<ServiceSpec>("t", text).expect("it is valid");
         assert_eq!(read(&text), read(r#"(service_time: "0us", depends_on: ["db"])"#));
         let manual = include_str!("../../../docs/service-graphs.md");
         for field in text.split([' ', '(']).filter_map(|it| it.strip_suffix(':')) {

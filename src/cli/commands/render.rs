@@ -10,23 +10,25 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use faultlab_analysis::causes::Chain;
+use faultlab_analysis::causes::attribution::Attribution;
+use faultlab_assets::THEMES;
+use faultlab_course::talks::{self, Talk, TalkPosition};
+use faultlab_lab::incidents::Incident;
+use faultlab_lab::run_source::{is_lesson, is_talk};
+use faultlab_lab::{Names, RunSource, Seek, Session};
+use faultlab_protocols::oracles::client_harm::Period;
+use faultlab_sim::Instant;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::present::{self, NamedTalk};
 use super::run;
-use crate::causes::Chain;
-use crate::causes::attribution::Attribution;
-use crate::cli::files;
 use crate::cli::protect_files::{Output, require_distinct};
-use crate::cli::resolve_run_argument::{Position, Resolved};
-use crate::cli::{CliError, Result, explain_run, idle_lines, print_error, resolve_run_argument};
-use crate::incidents::Incident;
-use crate::lab::run_source::{is_lesson, is_talk};
-use crate::lab::{Names, RunSource, Seek, Session};
-use crate::oracles::client_harm::Period;
-use crate::sim::Instant;
-use crate::talks::{self, Talk, TalkPosition};
+use crate::cli::resolve_run_argument::{
+    self, Position, Resolved, apply_settings, without_what_ifs,
+};
+use crate::cli::{CliError, Result, explain_run, files, idle_lines, print_error};
 use crate::tui::State;
 use crate::tui::app::recording::{Camera, Sink, trimmed};
 use crate::tui::export::animation::Animation;
@@ -34,14 +36,13 @@ use crate::tui::export::asciicast::Asciicast;
 use crate::tui::export::svg::{ExportPalette, svg};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::build_control_hints;
-use crate::tui::overview;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::overview::{Controls, Picture};
-use crate::tui::screen_context::startup_options::{Options, Start};
+use crate::tui::overview::{self, Controls, Picture};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::views::pane_layout::{HEIGHT_MIN, WIDTH_MIN};
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
-use crate::tui::widgets::theme::{THEMES, Theme};
+use crate::tui::widgets::theme::Theme;
 
 /// Maximum size of the rendered frame in columns and rows, larger than any real screen.
 const SIZE_MAX: (u16, u16) = (500, 300);
@@ -272,8 +273,8 @@ impl Args {
     }
 
     /// Creates the state of the UI, with the requested theme and size.
-    fn open(&self, start: Start) -> State {
-        let options = Options { theme: self.theme.clone(), ..Options::default() };
+    fn open(&self, start: StartScreen) -> State {
+        let options = StartupOptions { theme: self.theme.clone(), ..StartupOptions::default() };
         let mut state = State::new(start, options);
         state.size = self.size;
         state
@@ -310,7 +311,7 @@ fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
     let last_step = to.slide;
     idle_lines::warn_of_talk(&args.what, &talk, last_step);
 
-    let mut state = args.open(Start::Talk(Box::new(Presenter::new(name, talk))));
+    let mut state = args.open(StartScreen::Talk(Box::new(Presenter::new(name, talk))));
     args.camera().record_talk(&mut state, (from, to), sink);
     Ok(())
 }
@@ -345,13 +346,13 @@ fn talk_range(args: &Args, talk: &Talk) -> Result<RangeInclusive<TalkPosition>> 
 
 fn record_run(args: &Args, theme: &Theme, sink: Sink<'_>) -> Result<()> {
     let Resolved { source, incident, seed } = resolve_run_argument::resolve(&args.what, args.seed)?;
-    let source = source.set(&args.set)?;
+    let source = apply_settings(source, &args.set)?;
     let Period { start: from, end: to } = time_range(args, &source, incident)?;
     idle_lines::warn_of_source(&args.what, &source, seed);
 
     // Simulate up to `to` first, and rewind afterwards. This refuses a run that is too long, and
     // loads the user actions that a replay has after `from`.
-    let session = run::run_to_end(source.without_what_ifs(), seed, Some(to))?.session;
+    let session = run::run_to_end(without_what_ifs(source), seed, Some(to))?.session;
 
     // Use the incident's own screen only if no other view was requested, and the scenario still has
     // every service that the screen measures.
@@ -411,9 +412,9 @@ fn rewind(mut session: Session, time: Instant) -> Session {
 
 /// Opens a run in the lab, with the view that the flags select.
 fn open_lab(args: &Args, session: Session, incident: Option<&'static Incident>) -> State {
-    let run = Start::Replay { session: Box::new(session), name: args.what.clone() };
+    let run = StartScreen::Replay { session: Box::new(session), name: args.what.clone() };
     let mut state = args.open(match incident {
-        Some(incident) => Start::Incident { incident, run: Box::new(run) },
+        Some(incident) => StartScreen::Incident { incident, run: Box::new(run) },
         None => run,
     });
     if let Some(lab) = &mut state.lab {

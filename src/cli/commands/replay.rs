@@ -1,7 +1,7 @@
 //! `faultlab replay`: opens a saved run or a historical incident.
 
 use crate::cli::{CliError, Result, launch_tui, suggest_command};
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 
 /// The arguments of `replay`.
 #[derive(Debug, clap::Args)]
@@ -15,11 +15,11 @@ pub struct Args {
 }
 
 /// Resolves the argument to the replay or incident to open.
-pub fn start(args: &Args) -> Result<Start> {
+pub fn start(args: &Args) -> Result<StartScreen> {
     match launch_tui::resolve_start(&args.replay, None, &[])? {
-        start @ (Start::Replay { .. } | Start::Reopened { .. } | Start::Incident { .. }) => {
-            Ok(start)
-        }
+        start @ (StartScreen::Replay { .. }
+        | StartScreen::Reopened { .. }
+        | StartScreen::Incident { .. }) => Ok(start),
         _ => Err(CliError::from(format!(
             "expected a replay, found a scenario; use `faultlab lab`{}",
             suggest_command::incident_help(&args.replay).unwrap_or_default()

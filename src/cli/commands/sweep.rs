@@ -6,24 +6,23 @@
 
 use std::process::ExitCode;
 
+use faultlab_analysis::experiments::Trials;
+use faultlab_analysis::experiments::parameter_sweep::{Point, Sweep, SweepResults};
+use faultlab_lab::RunSource;
+use faultlab_lab::run_source::SEED;
+use faultlab_protocols::oracles::display_names;
+use faultlab_protocols::oracles::finding::format_exact;
+use faultlab_sim::Span;
+use faultlab_support::english;
 use itertools::Itertools;
 use serde_json::json;
 
 use crate::cli::count_events::PlannedRun;
 use crate::cli::output::table::{Align, Table};
 use crate::cli::output::text_layout::paragraph;
-use crate::cli::resolve_run_argument::{Resolved, RunSource, SEED};
+use crate::cli::resolve_run_argument::{self, Resolved};
 use crate::cli::run_within_event_limit::require_all_within_limit;
-use crate::cli::{
-    CliError, Result, core_count, idle_lines, print, print_error, print_json_line,
-    resolve_run_argument,
-};
-use crate::english;
-use crate::experiments::Trials;
-use crate::experiments::parameter_sweep::{Point, Sweep, SweepResults};
-use crate::oracles::display_names;
-use crate::oracles::finding::format_exact;
-use crate::sim::Span;
+use crate::cli::{CliError, Result, core_count, idle_lines, print, print_error, print_json_line};
 
 /// Width in columns of the success rate bar at 100%.
 const BAR_WIDTH: usize = 20;

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use faultlab_lab::parse::name_lookup;
 use serde_json::json;
 
 use crate::cli::output::tolerance_table;
 use crate::cli::{Result, core_count, print, print_json_line};
-use crate::lab::parse::name_lookup;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {

@@ -10,19 +10,20 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use super::{IDEMPOTENCY, Switch, protects_safety};
-use crate::cli::protective_defaults::FAILURES_MIN;
-use crate::lab::{Scenario, Trial};
-use crate::mechanisms;
-use crate::oracles::Signal;
-use crate::oracles::client_harm::{Harm, HarmLog};
-use crate::oracles::errors::{false_suspicion, repeated_work};
-use crate::oracles::state::ground_truth::Member;
-use crate::protocols::message_facts::{MessageFacts, Payload};
-use crate::sim::collections::SmallMap;
-use crate::sim::{
+use faultlab_lab::{Scenario, Trial};
+use faultlab_protocols::mechanisms;
+use faultlab_protocols::oracles::Signal;
+use faultlab_protocols::oracles::client_harm::{Harm, HarmLog};
+use faultlab_protocols::oracles::errors::{false_suspicion, repeated_work};
+use faultlab_protocols::oracles::state::ground_truth::Member;
+use faultlab_protocols::protocols::message_facts::{MessageFacts, Payload};
+use faultlab_sim::collections::SmallMap;
+use faultlab_sim::{
     Address, ClientReport, EventKind, Instant, MessageSummary, ProtocolEvent, Record,
 };
+
+use super::{IDEMPOTENCY, Switch, protects_safety};
+use crate::cli::protective_defaults::FAILURES_MIN;
 
 /// What one mechanism did from the first fault on.
 #[derive(Clone, Debug, Default)]

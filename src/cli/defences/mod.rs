@@ -16,15 +16,14 @@ pub(super) mod services;
 mod tests;
 mod wording;
 
+use faultlab_lab::parse::translate_ron_errors::same_name;
+use faultlab_lab::scenario::build_simulation::{self, journal, world};
+use faultlab_lab::session::scenario_variant::as_written;
+use faultlab_lab::{Change, Scenario, Session, Trial};
+use faultlab_protocols::mechanisms::{self, SafetyRole, rules};
+use faultlab_protocols::oracles::client_harm::Harm;
+use faultlab_sim::{TraceLevel, TraceSink};
 use measurement::{Activity, Regression, Run};
-
-use crate::lab::parse::translate_ron_errors::same_name;
-use crate::lab::scenario::build_simulation::{self, journal, world};
-use crate::lab::session::scenario_variant::as_written;
-use crate::lab::{Change, Scenario, Session, Trial};
-use crate::mechanisms::{self, SafetyRole, rules};
-use crate::oracles::client_harm::Harm;
-use crate::sim::{TraceLevel, TraceSink};
 
 /// The number of other seeds with which a run that lacks a defence is tried.
 const OTHER_SEEDS: u64 = 5;

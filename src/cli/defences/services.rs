@@ -13,17 +13,18 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::ControlFlow;
 
+use faultlab_lab::scenario::switch_overrides::with_settings;
+use faultlab_lab::{Scenario, Session, Trial};
+use faultlab_protocols::protocols::mesh::{
+    DependencySpec, ResolvedService, ServiceGraph, ServiceSpec,
+};
+use faultlab_sim::trace::CallLeg;
+use faultlab_sim::{CallEvent, CallFailure, EventKind, Record, TraceLevel};
+use faultlab_support::english;
 use itertools::Itertools;
 
 use crate::cli::output::text_layout::wrap_hanging;
 use crate::cli::protective_defaults::ProtectionEffect;
-use crate::english;
-use crate::lab::scenario::ServiceGraph;
-use crate::lab::scenario::switch_overrides::with_settings;
-use crate::lab::{Scenario, Session, Trial};
-use crate::protocols::mesh::{DependencySpec, ResolvedService, ServiceSpec};
-use crate::sim::trace::CallLeg;
-use crate::sim::{CallEvent, CallFailure, EventKind, Record, TraceLevel};
 
 /// The most sites that one line names, and one rerun changes.
 const SITES_MAX: usize = 3;

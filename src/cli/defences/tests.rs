@@ -1,13 +1,14 @@
 use std::collections::BTreeSet;
 
+use faultlab_lab::run_source::RunSource;
+use faultlab_lab::scenario::switch_overrides::with_settings;
+use faultlab_lab::{Session, read_scenario};
+use faultlab_protocols::mechanisms;
+use faultlab_sim::{Address, EventKind, Instant};
+
 use super::services::{self, Guard};
 use super::{Defence, Regression, WhyUnharmed, find, wording};
 use crate::cli::resolve_run_argument::read_source;
-use crate::lab::run_source::RunSource;
-use crate::lab::scenario::switch_overrides::with_settings;
-use crate::lab::{Session, read_scenario};
-use crate::mechanisms;
-use crate::sim::{Address, EventKind, Instant};
 
 /// Pauses the primary n2 for longer than its lease.
 fn paused(settings: &str, load: &str) -> Session {

@@ -9,14 +9,15 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use faultlab_lab::text::fault_descriptions::names;
+use faultlab_protocols::mechanisms::setting_title;
+use faultlab_protocols::oracles::client_harm::Harm;
+use faultlab_protocols::oracles::display_names;
+use faultlab_sim::Address;
+use faultlab_support::english;
+
 use super::{Activity, Defence, OTHER_SEEDS, Regression, Switch, WhyUnharmed};
 use crate::cli::output::text_layout::wrap_hanging;
-use crate::english;
-use crate::lab::text::fault_descriptions::names;
-use crate::mechanisms::setting_title;
-use crate::oracles::client_harm::Harm;
-use crate::oracles::display_names;
-use crate::sim::Address;
 
 /// The most nodes that are listed by name.
 const NAMED_MAX: usize = 3;

@@ -17,14 +17,14 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-pub use app_data::{ReadResult, lock, read_kept, remove, set_aside, write, write_new};
+pub(crate) use app_data::{ReadResult, lock, read_kept, remove, write, write_new};
 use etcetera::{BaseStrategy, choose_base_strategy};
 pub(crate) use identity::{destination, is_same_file, is_standard_output};
 pub(crate) use search_folder::{FolderSearch, Skip, is_hidden};
-pub use write_output::write_out;
+pub(crate) use write_output::write_out;
 
-use crate::lab::Report;
-use crate::lab::parse::encoding::{SAVE_AS_UTF8, decode_any_size};
+use faultlab_lab::Report;
+use faultlab_lab::parse::encoding::{SAVE_AS_UTF8, decode_any_size};
 
 /// Size limit for faultlab's own files, in bytes: about 100 times what any of them needs.
 pub const FILE_MAX_BYTES: u64 = 8 << 20;

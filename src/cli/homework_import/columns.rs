@@ -1,12 +1,12 @@
 //! Finds the columns of a list that have the students' names and tokens. If that is ambiguous, the
 //! error names the candidates, and the option that settles it.
 
+use faultlab_support::english;
 use itertools::Itertools;
 
 use super::headings::Heading;
 use super::rows::{Row, Table, is_same_heading};
 use super::{ChosenColumns, Student, Work, tokens};
-use crate::english;
 
 /// The columns that a list is read from.
 pub(super) struct Columns {

@@ -1,12 +1,13 @@
 //! Reads a list of students, and makes a submission of each row. Refuses the list if a row could
 //! give a student the wrong name or token.
 
+use faultlab_lab::replay::token::is_token_char;
+
 use super::columns::{Columns, cells, describe};
 use super::headings::Heading;
 use super::rows::Table;
 use super::tokens::{self, Joined};
 use super::{ChosenColumns, Class, Order, Student, Submission, Work, names_on_lines};
-use crate::lab::replay::token::is_token_char;
 
 /// What Canvas, Moodle and spreadsheets write in place of a name, in a row that sums up the others.
 const SUMMARY_ROWS: [&str; 5] = ["points possible", "overall average", "average", "total", "sum"];

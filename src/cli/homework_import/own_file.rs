@@ -1,9 +1,10 @@
 //! Reads the work of one student: a replay file that the lab saved, or any text with their tokens.
 
+use faultlab_lab::Replay;
+use faultlab_lab::parse::source_map::has_field;
+use faultlab_lab::replay::ReplayError;
+
 use super::{Work, tokens};
-use crate::lab::Replay;
-use crate::lab::parse::source_map::has_field;
-use crate::lab::replay::ReplayError;
 
 /// Returns one item for each run in the text, or else one that says what is wrong. Unless
 /// `is_owner_certain`, a text that could be a list of several students is refused.

@@ -4,13 +4,13 @@ use std::cmp::Ordering;
 use std::fmt::Write;
 
 use clap::Parser;
+use faultlab_lab::replay::token;
 use itertools::Itertools;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{RngExt, SeedableRng};
 
 use super::*;
-use crate::lab::replay::token;
 
 #[derive(Parser)]
 struct Options {

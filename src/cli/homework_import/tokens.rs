@@ -6,9 +6,8 @@
 
 use std::ops::Range;
 
+use faultlab_lab::replay::token::{self, BadToken, LENGTH_PREFIX_CHARS, is_token_char};
 use itertools::Itertools;
-
-use crate::lab::replay::token::{self, BadToken, LENGTH_PREFIX_CHARS, is_token_char};
 
 /// The shortest word that is taken for a damaged token, unless it starts as short tokens do.
 /// `FL3-B` may be a room, and `FL3-xxxx` part of the instructions.

@@ -5,15 +5,17 @@
 //! *containment* is a mechanism that limited the damage, and a *remedy* is a configuration change
 //! that a rerun tried as a fix.
 
+use faultlab_analysis::causes::render::fixes;
+use faultlab_analysis::causes::{
+    Chain, Confirmed, Containment, FailureProbability, Remedies, Remedy,
+};
+use faultlab_lab::session::scenario_variant::as_written;
+use faultlab_lab::{Change, Replay, Session};
+use faultlab_protocols::faults;
+use faultlab_protocols::oracles::{Finding, Severity};
 use serde::Serialize;
 
-use crate::causes::counterfactual::remedy_search;
-use crate::causes::{Chain, Confirmed, Containment, FailureProbability, Remedies, Remedy};
 use crate::cli::explain_run::ExplainedChain;
-use crate::faults;
-use crate::lab::session::scenario_variant::as_written;
-use crate::lab::{Change, Replay, Session};
-use crate::oracles::{Finding, Severity};
 
 #[derive(Debug, Serialize)]
 pub struct ChainJson {
@@ -137,7 +139,7 @@ impl ChainJson {
             confirmed: is_confirmed(chain),
             told: chain.tell(session),
             dormant: latent_conditions,
-            helps: remedy_search::summarise_fixes(&tried),
+            helps: fixes::summarise_fixes(&tried),
             decided: probability
                 .map(|probability| FailureProbabilityJson::of(probability, session, chain)),
             remedies: tried.iter().map(|remedy| RemedyJson::of(remedy, remedies)).collect(),

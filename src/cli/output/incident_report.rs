@@ -18,18 +18,18 @@
 
 use std::fmt::Write as _;
 
+use faultlab_analysis::experiments::studies::incident_what_ifs::UNFINISHED;
+use faultlab_analysis::experiments::{Outcome, Row};
+use faultlab_lab::Session;
+use faultlab_lab::incidents::{Incident, IncidentRun, Occurrence, Statistic};
+use faultlab_sim::collections::SmallMap;
+use faultlab_support::english;
 use itertools::Itertools;
 use serde::Serialize;
 use unicode_width::UnicodeWidthStr;
 
 use super::table::{Align, Table};
 use super::text_layout::{paragraph, wrap_hanging};
-use crate::english;
-use crate::experiments::studies::incident_what_ifs::UNFINISHED;
-use crate::experiments::{Outcome, Row};
-use crate::incidents::{Incident, IncidentRun, Occurrence, Statistic};
-use crate::lab::Session;
-use crate::sim::collections::SmallMap;
 
 /// The number of figures that follow the headline.
 const HEADLINE_FIGURES: usize = 3;

@@ -2,14 +2,13 @@
 
 use std::fmt::Write as _;
 
+use faultlab_assets::HANDOUT_STYLE;
 use itertools::Itertools;
 use pulldown_cmark::{Options, Parser, html};
 
 /// The characters that can start inline markup in `CommonMark` or in the extensions of GitHub and
 /// Pandoc.
 const INLINE_MARKUP: &str = "\\`*_[]<>&|~#$^@{";
-
-const STYLE: &str = include_str!("../../../assets/handout.css");
 
 /// Converts text to one line of Markdown that renders as that text.
 pub(crate) fn escape(text: &str) -> String {
@@ -68,6 +67,6 @@ pub(crate) fn to_html(title: &str, markdown: &str) -> String {
 
     format!(
         "<!DOCTYPE html>\n<meta charset=\"utf-8\">\n<title>{heading}</title>\n\
-         <style>\n{STYLE}</style>\n{body}"
+         <style>\n{HANDOUT_STYLE}</style>\n{body}"
     )
 }

@@ -20,6 +20,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
+use faultlab_lab::service_levels::{ObjectiveResult, REQUESTS_MIN, Status};
+use faultlab_lab::text::service_levels::{measured, target};
+use faultlab_protocols::oracles::display_names;
+use faultlab_sim::collections::SmallMap;
+use faultlab_support::english;
 use itertools::Itertools;
 use serde_json::{Value, json};
 
@@ -27,11 +32,6 @@ use super::service_metrics::service_level_tables::objective_name;
 use super::service_metrics::service_levels_json;
 use super::text_layout::{definitions, paragraph, table, wrap_hanging};
 use crate::cli::run_seeds::SeedResult;
-use crate::english;
-use crate::lab::service_levels::{ObjectiveResult, REQUESTS_MIN, Status};
-use crate::lab::text::service_levels::{measured, target};
-use crate::oracles::display_names;
-use crate::sim::collections::SmallMap;
 
 /// Maximum number of seeds listed in one line of the text output.
 const LISTED_MAX: usize = 5;

@@ -6,13 +6,13 @@
 //! To *page* is to alert the on-call engineer. *Decoys* are unrelated events, a *bystander* is a
 //! healthy instance that looked faulty, and *lookalikes* are faults with the same symptoms.
 
+use faultlab_course::oncall::case::fault::Location;
+use faultlab_course::oncall::debrief::Debrief;
+use faultlab_course::oncall::mitigation::Action;
+use faultlab_course::oncall::{Class, Node, System};
+use faultlab_sim::Instant;
 use serde_json::{Value, json};
 
-use crate::oncall::case::fault::Location;
-use crate::oncall::debrief::Debrief;
-use crate::oncall::mitigation::Action;
-use crate::oncall::{Class, Node, System};
-use crate::sim::Instant;
 use crate::tui::oncall::text::{self, Report};
 
 /// Builds the whole answer. `token` is the replay token of the case's run.

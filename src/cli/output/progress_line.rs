@@ -13,9 +13,10 @@ use std::sync::{Mutex, MutexGuard, Once, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use faultlab_analysis::experiments::harness::trials::{JobCounts, job_counts};
+use faultlab_support::english;
+
 use super::control_characters::single_line;
-use crate::english;
-use crate::experiments::harness::trials::{JobCounts, job_counts};
 
 /// How long a command must run before the progress line appears.
 const DELAY: Duration = Duration::from_secs(1);

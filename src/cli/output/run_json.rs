@@ -4,20 +4,19 @@
 //! to a failure. A *switch* turns a fault-tolerance mechanism on or off, and a *monitor* checks the
 //! health of nodes.
 
+use faultlab_analysis::causes::{self, Remedies};
+use faultlab_lab::replay::Digest;
+use faultlab_lab::service_levels::Recovery;
+use faultlab_lab::{Names, Origin, Replay, ReplayDivergence, Session};
+use faultlab_protocols::faults;
+use faultlab_protocols::oracles::state::observed_health::Cell;
+use faultlab_protocols::oracles::{Severity, Verdict};
+use faultlab_sim::{Address, Input};
 use serde::Serialize;
 
 use super::chain_json::ChainJson;
-use crate::causes::Remedies;
-use crate::cli::explain_run;
-use crate::cli::explain_run::ExplainedChain;
+use crate::cli::explain_run::{self, ExplainedChain};
 use crate::cli::report::CheckedWhatIf;
-use crate::lab::replay::Digest;
-use crate::lab::service_levels::Recovery;
-use crate::lab::{Names, Origin, Replay, ReplayDivergence, Session};
-use crate::oracles::state::observed_health::Cell;
-use crate::oracles::{Severity, Verdict};
-use crate::sim::{Address, Input};
-use crate::{causes, faults};
 
 /// The result of a run, as printed by `--json`.
 #[derive(Debug, Serialize)]
@@ -270,7 +269,11 @@ impl VerdictJson {
             grade: verdict.severity.name(),
             verdict: verdict.name(),
             tested: verdict.first.is_some()
-                || crate::oracles::evidence::is_tested(verdict.property, truth, session.clock()),
+                || faultlab_protocols::oracles::evidence::is_tested(
+                    verdict.property,
+                    truth,
+                    session.clock(),
+                ),
             at_us: verdict.at.map(|at| at.0),
             count: verdict.count,
             text: verdict.first.as_ref().map(|finding| finding.text.clone()),

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use faultlab_support::english;
 use itertools::Itertools;
 
 use crate::cli::files::{FolderSearch, LISTED_MAX, Skip};
-use crate::english;
 
 /// Maximum number of names in a line about files. macOS leaves a hidden file beside every other.
 const NAMES_MAX: usize = 5;

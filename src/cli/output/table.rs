@@ -2,7 +2,8 @@
 
 use unicode_width::UnicodeWidthStr;
 
-use super::text_layout::{WIDTH, padded, wrap_hanging};
+use super::text_layout::{WIDTH, wrap_hanging};
+use crate::tui::widgets::styled_row::padded;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Align {

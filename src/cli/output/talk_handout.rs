@@ -5,13 +5,13 @@
 //!
 //! A sheet is a list of Markdown blocks. Every text that comes from a file goes through `escape`.
 
+use faultlab_course::lessons::glossary;
+use faultlab_course::talks::{Phase, Question, Slide, Talk};
+use faultlab_lab::incidents::{Class, Incident};
+use faultlab_support::english;
 use itertools::Itertools;
 
 use super::markdown::{escape, table};
-use crate::english;
-use crate::incidents::{Class, Incident};
-use crate::lessons::glossary;
-use crate::talks::{Phase, Question, Slide, Talk};
 use crate::tui::app::talk_rehearsal::RehearsedScreen;
 use crate::tui::overview::talk_slides::Page;
 

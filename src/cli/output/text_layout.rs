@@ -6,13 +6,12 @@
 
 use std::fmt::Write;
 
+use faultlab_lab::text::typography::is_unit;
 use unicode_width::UnicodeWidthStr;
 
 use super::table::{Align, Table};
-use crate::lab::text::typography::is_unit;
 use crate::tui::widgets::paragraphs::wrap_pieces;
 use crate::tui::widgets::split_long_words::fragments;
-pub(crate) use crate::tui::widgets::styled_row::padded;
 
 /// The maximum width of a line of output, in columns.
 pub const WIDTH: usize = 100;

@@ -18,17 +18,17 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
+use faultlab_analysis::experiments::mechanism_effects;
+use faultlab_analysis::experiments::tolerance::measurement::measure;
+use faultlab_analysis::experiments::tolerance::{
+    Cell, RARE_MARK, Strength, Verdict, classes, protocols, rare_meaning, row, stored,
+};
+use faultlab_protocols::faults::Class;
 use itertools::Itertools;
 
 use super::progress_line::set_task;
 use super::text_layout::{definitions, paragraph, table};
 use crate::cli::{Result, files, print};
-use crate::experiments::mechanism_effects;
-use crate::experiments::tolerance::measurement::measure;
-use crate::experiments::tolerance::{
-    Cell, RARE_MARK, Strength, Verdict, classes, protocols, rare_meaning, row, stored,
-};
-use crate::faults::Class;
 
 /// The comments in `docs/tolerance.md` between which the table is kept.
 const START_MARKER: &str = "<!-- tolerance table -->\n";

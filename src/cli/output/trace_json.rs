@@ -13,19 +13,18 @@ use std::fmt::Write;
 use std::ops::ControlFlow;
 use std::path::Path;
 
-use serde::Serialize;
-use serde_json::{Map, Value, json};
-
-use super::control_characters::escaped_json;
-use crate::cli::files;
-use crate::cli::{CliError, Result};
-use crate::lab::text::trace_record;
-use crate::lab::{Session, Trial};
-use crate::sim::{
+use faultlab_lab::text::trace_record;
+use faultlab_lab::{Session, Trial};
+use faultlab_sim::{
     Address, CallEvent, CallFailure, CallId, CausalParent, ClientReport, Decision, DropReason,
     EventKind, FaultPrimitive, InstanceEvent, Lie, LieKind, MessageSummary, MissingValue, Op,
     Outcome, ProbeFailure, ProbeKind, ProtocolEvent, Record, Slot, StoredVersion, TraceLevel,
 };
+use serde::Serialize;
+use serde_json::{Map, Value, json};
+
+use super::control_characters::escaped_json;
+use crate::cli::{CliError, Result, files};
 
 /// Writes the trace of a run to one file and its client history to another.
 pub fn write(session: &Session, trace: Option<&Path>, history: Option<&Path>) -> Result<()> {

@@ -10,14 +10,15 @@
 //! This module puts the notes in order. The longer ones are written in `unblamed_faults`,
 //! `health_notes` and `passed_checks`.
 
+use faultlab_lab::session::command::describe_membership_change;
+use faultlab_protocols::mechanisms;
+use faultlab_protocols::oracles::errors::{false_alarm, gray_failure, two_leaders};
+use faultlab_protocols::oracles::{Severity, Signal, display_names};
+use faultlab_sim::{CallId, Input};
+
 use super::Note;
 use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
-use crate::lab::text::fault_descriptions::describe_membership_change;
-use crate::mechanisms;
-use crate::oracles::errors::{false_alarm, gray_failure, two_leaders};
-use crate::oracles::{Severity, Signal, display_names};
-use crate::sim::{CallId, Input};
 
 /// Maximum number of invariants or nodes listed by name. Above this, only their count is shown.
 pub const NAMED_MAX: usize = 3;

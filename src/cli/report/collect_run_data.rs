@@ -7,19 +7,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use super::lost_writes::LostWrites;
-use crate::lab::assessment::properties::is_rate;
-use crate::lab::scenario::facts::TimerPurpose;
-use crate::lab::session::read_checker::{BadRead, ReadChecker};
-use crate::lab::session::request_log::{Contract, Status};
-use crate::lab::{Scenario, Session, Trial};
-use crate::oracles::state::observed_health;
-use crate::oracles::{Finding, History, Operation, Severity, Signal, Verdict};
-use crate::sim::collections::SmallMap;
-use crate::sim::{
+use faultlab_lab::assessment::properties::is_rate;
+use faultlab_lab::session::read_checker::{BadRead, ReadChecker};
+use faultlab_lab::session::request_log::{Contract, Status};
+use faultlab_lab::{Scenario, Session, Trial};
+use faultlab_protocols::oracles::state::observed_health;
+use faultlab_protocols::oracles::{Finding, History, Operation, Severity, Signal, Verdict};
+use faultlab_protocols::protocols::facts::TimerPurpose;
+use faultlab_sim::collections::SmallMap;
+use faultlab_sim::{
     Address, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, MessageClass,
     Outcome, ProtocolEvent, Record, Role, Sample, Span, TraceLevel,
 };
+
+use super::lost_writes::LostWrites;
 
 /// A client's address, and the client's serial number for one request.
 pub type RequestId = (Address, u32);

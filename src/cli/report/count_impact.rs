@@ -7,18 +7,21 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_analysis::causes::counterfactual::rerun::GRACE;
+use faultlab_lab::session::read_checker::BadRead;
+use faultlab_lab::session::request_log::Status;
+use faultlab_protocols::oracles::display_names::{self, Category, FailureClass, PropertyNames};
+use faultlab_protocols::oracles::errors::integrity;
+use faultlab_protocols::oracles::failures::windowed_slos::{FRESH, SERVED, SLOWDOWN_KIND, WHOLE};
+use faultlab_protocols::oracles::failures::{
+    available, latency_slo, linearizable, regular_register,
+};
+use faultlab_protocols::oracles::progress::consensus_progress;
+use faultlab_protocols::oracles::{Finding, Severity, Subject};
+use faultlab_sim::{Instant, Outcome};
+use faultlab_support::english;
+
 use super::collect_run_data::{Measurements, Request, RequestId};
-use crate::causes::counterfactual::rerun::GRACE;
-use crate::english;
-use crate::lab::session::read_checker::BadRead;
-use crate::lab::session::request_log::Status;
-use crate::oracles::display_names::{Category, FailureClass, PropertyNames};
-use crate::oracles::errors::integrity;
-use crate::oracles::failures::windowed_slos::{FRESH, SERVED, SLOWDOWN_KIND, WHOLE};
-use crate::oracles::failures::{available, latency_slo, linearizable, regular_register};
-use crate::oracles::progress::consensus_progress;
-use crate::oracles::{Finding, Severity, Subject, display_names};
-use crate::sim::{Instant, Outcome};
 
 /// What a failure's size is measured in, such as lost writes. Ordered from most to least serious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -11,16 +11,16 @@
 
 use std::fmt::Write;
 
+use faultlab_lab::text::fault_descriptions;
+use faultlab_lab::text::fault_sequence::{FaultTitles, observed_titles};
+use faultlab_lab::{Fault, Names, Session};
+use faultlab_protocols::faults::classes::configuration::CONFIGURATION;
+use faultlab_protocols::faults::classes::{crash_recovery, crash_stop, overload, partition};
+use faultlab_protocols::faults::{self, Cut, FaultSpec};
+use faultlab_sim::{Address, CrashDurability, FaultId, Instant};
+use faultlab_support::english;
+
 use super::collect_run_data::{ActivePeriod, Leader, Measurements};
-use crate::english;
-use crate::faults;
-use crate::faults::classes::configuration::CONFIGURATION;
-use crate::faults::classes::{crash_recovery, crash_stop, overload, partition};
-use crate::faults::{Cut, FaultSpec};
-use crate::lab::text::fault_descriptions;
-use crate::lab::text::fault_sequence::{FaultTitles, observed_titles};
-use crate::lab::{Fault, Names, Session};
-use crate::sim::{Address, CrashDurability, FaultId, Instant};
 
 /// Maximum number of nodes listed by name. Above this, only their count is shown.
 const LISTED_MAX: usize = 3;

@@ -3,8 +3,8 @@
 //! Findings share their text with traces and JSON, which write `1.034s` and `c1#100000003`. The
 //! report prints these as `1.034 s` and `c1#s3`.
 
-use crate::sim::Instant;
-use crate::sim::event_and_timer_text::shorten_surge_ids;
+use faultlab_sim::Instant;
+use faultlab_sim::event_and_timer_text::shorten_surge_ids;
 
 /// Converts the times and request ids in a text to the report's notation.
 pub fn reformat_times_and_ids(text: &str) -> String {

@@ -7,11 +7,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use faultlab_analysis::causes::{Chain, Confirmed, explain_pending_request};
+use faultlab_protocols::oracles::{Finding, Severity, Subject};
+use faultlab_sim::{EventId, FaultId, Instant};
+
 use super::collect_run_data::Measurements;
 use super::count_impact::{Impact, Period, impacts};
-use crate::causes::{Chain, Confirmed, explain_pending_request};
-use crate::oracles::{Finding, Severity, Subject};
-use crate::sim::{EventId, FaultId, Instant};
 
 /// A group of violations caused by the same faults. They are either all safety or all liveness
 /// violations.

@@ -5,15 +5,16 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::session::outage_or_gray_failure::was_plain_outage;
+use faultlab_protocols::oracles::errors::{false_alarm, gray_failure};
+use faultlab_protocols::oracles::state::observed_health::Cell;
+use faultlab_protocols::oracles::{Signal, Subject};
+use faultlab_sim::{Address, Span};
+use faultlab_support::english;
+
 use super::Note;
 use super::closing_notes::NAMED_MAX;
 use super::incident_section::ReportContext;
-use crate::english;
-use crate::lab::session::outage_or_gray_failure::was_plain_outage;
-use crate::oracles::errors::{false_alarm, gray_failure};
-use crate::oracles::state::observed_health::Cell;
-use crate::oracles::{Signal, Subject};
-use crate::sim::{Address, Span};
 
 /// A disagreement between the clients and the health checks about the health of some nodes.
 struct HealthDisagreement {

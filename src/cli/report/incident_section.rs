@@ -18,27 +18,28 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
+use faultlab_analysis::causes::{self, Brief, Chain, Confirmed, Stage};
+use faultlab_lab::Session;
+use faultlab_lab::scenario::build_simulation::checked_properties;
+use faultlab_lab::text::statements;
+use faultlab_lab::text::values::ValueNames;
+use faultlab_protocols::oracles::client_harm::Harm;
+use faultlab_protocols::oracles::failures::linearizable;
+use faultlab_protocols::oracles::failures::windowed_slos::SLOWDOWN_KIND;
+use faultlab_protocols::oracles::finding::format_exact;
+use faultlab_protocols::oracles::progress::{convergence, eventual_delivery, metastable};
+use faultlab_protocols::oracles::{Finding, Severity, Signal};
+use faultlab_sim::{FaultId, Instant, Op, Outcome};
+use faultlab_support::english;
+
 use super::collect_run_data::{Measurements, Request};
 use super::count_impact::{Impact, ImpactUnit, Period};
 use super::describe_faults::InjectedFault;
 use super::group_violations::ViolationGroup;
 use super::service_summary::Services;
-use super::{EvidenceRow, IncidentSection, Note, Stage, TimelineEntry};
-use crate::causes;
-use crate::causes::{Brief, Chain, Confirmed};
+use super::{EvidenceRow, IncidentSection, Note, TimelineEntry};
 use crate::cli::explain_run::ExplainedChain;
 use crate::cli::output::text_layout::percent;
-use crate::english;
-use crate::lab::Session;
-use crate::lab::scenario::build_simulation::checked_properties;
-use crate::lab::text::{statements, values::ValueNames};
-use crate::oracles::client_harm::Harm;
-use crate::oracles::failures::linearizable;
-use crate::oracles::failures::windowed_slos::SLOWDOWN_KIND;
-use crate::oracles::finding::format_exact;
-use crate::oracles::progress::{convergence, eventual_delivery, metastable};
-use crate::oracles::{Finding, Severity, Signal};
-use crate::sim::{FaultId, Instant, Op, Outcome};
 
 /// Limit on the errors in an incident's timeline. The errors that led to the worst violation are
 /// always listed, even beyond it.

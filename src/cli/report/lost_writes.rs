@@ -9,12 +9,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
+use faultlab_lab::Trial;
+use faultlab_protocols::oracles::failures::{durable, no_lost_write};
+use faultlab_protocols::oracles::state::acknowledged_writes::{AcknowledgedWrites, LostWrite};
+use faultlab_protocols::oracles::{Finding, Subject};
+use faultlab_sim::{Address, CallId, EventId, EventKind, Instant, ProtocolEvent, Record};
+
 use super::collect_run_data::RequestId;
-use crate::lab::Trial;
-use crate::oracles::failures::{durable, no_lost_write};
-use crate::oracles::state::acknowledged_writes::{AcknowledgedWrites, LostWrite};
-use crate::oracles::{Finding, Subject};
-use crate::sim::{Address, CallId, EventId, EventKind, Instant, ProtocolEvent, Record};
 
 #[derive(Debug, Default)]
 pub struct LostWrites {

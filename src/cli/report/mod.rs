@@ -34,6 +34,15 @@ use std::collections::BTreeSet;
 
 use collect_run_data::{Measurements, Request};
 use describe_faults::InjectedFault;
+use faultlab_analysis::causes::{Brief, Chain, Remedies, Stage, explain_pending_request};
+use faultlab_lab::assessment::{Assessment, Grade};
+use faultlab_lab::replay::Digest;
+use faultlab_lab::scenario::expectations::{Judgement, Spellings};
+use faultlab_lab::session::request_log::Counts;
+use faultlab_lab::{Change, Names, Session, WhatIf};
+use faultlab_protocols::oracles::{Severity, Verdict};
+use faultlab_sim::{Instant, Span};
+use faultlab_support::english;
 use group_violations::ViolationGroup;
 use incident_section::ReportContext;
 use service_summary::Services;
@@ -42,15 +51,6 @@ use suggest_fixes::FixSelector;
 use summary_line::ExpectationCounts;
 
 use super::explain_run::ExplainedChain;
-use crate::causes::{Brief, Chain, Remedies, Stage, explain_pending_request};
-use crate::english;
-use crate::lab::assessment::{Assessment, Grade};
-use crate::lab::replay::Digest;
-use crate::lab::scenario::expectations::{Judgement, Spellings};
-use crate::lab::session::request_log::Counts;
-use crate::lab::{Change, Names, Session, WhatIf};
-use crate::oracles::{Severity, Verdict};
-use crate::sim::{Instant, Span};
 
 /// The result of a run, ready to be printed.
 #[derive(Debug)]

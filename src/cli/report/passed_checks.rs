@@ -4,15 +4,15 @@
 //! property it checks: `Breach` for an invariant, `Failure` for a guarantee about requests, and
 //! `Deviation` for a tolerated error, which does not break a guarantee.
 
+use faultlab_lab::service_levels::Recovery;
+use faultlab_protocols::oracles::failures::{latency_slo, windowed_slos};
+use faultlab_protocols::oracles::progress::metastable;
+use faultlab_protocols::oracles::{Kind, Severity, State, Verdict, display_names, evidence};
 use itertools::Itertools;
 
 use super::Note;
 use super::closing_notes::NAMED_MAX;
 use super::incident_section::ReportContext;
-use crate::lab::service_levels::Recovery;
-use crate::oracles::failures::{latency_slo, windowed_slos};
-use crate::oracles::progress::metastable;
-use crate::oracles::{Kind, Severity, State, Verdict, display_names, evidence};
 
 impl ReportContext<'_> {
     /// Returns the report's `passed` and `not tested` lines, which list the guarantees that were

@@ -12,21 +12,21 @@
 
 use std::fmt::{self, Display, Formatter, Write};
 
+use faultlab_analysis::causes::Stage;
+use faultlab_lab::assessment::Grade;
+use faultlab_protocols::oracles::finding::format_over_bound;
+use faultlab_support::english;
 use unicode_width::UnicodeWidthStr;
 
 use super::format_times_and_ids::{format_time, reformat_times_and_ids};
 use super::service_summary::Services;
 use super::summary_line::grade_word;
 use super::{
-    EvidenceRow, Expectations, Fix, IncidentSection, Latency, Report, Requests, Stage,
-    TimelineEntry,
+    EvidenceRow, Expectations, Fix, IncidentSection, Latency, Report, Requests, TimelineEntry,
 };
 use crate::cli::output::service_metrics::{levels_chart, service_level_tables};
 use crate::cli::output::table::{Align, Table};
 use crate::cli::output::text_layout::{WIDTH, paragraph, wrap_hanging};
-use crate::english;
-use crate::lab::assessment::Grade;
-use crate::oracles::finding::format_over_bound;
 
 impl Report {
     /// Formats the report's first lines: the status in capitals, the summary and its details.

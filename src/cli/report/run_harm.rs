@@ -1,11 +1,12 @@
 //! Whether a run did any harm, including harm that violates no guarantee, such as a few rejected
 //! requests.
 
+use faultlab_lab::assessment::{Assessment, Unobserved};
+use faultlab_lab::session::read_checker::BadRead;
+use faultlab_protocols::oracles::Severity;
+
 use super::collect_run_data::Request;
 use super::incident_section::ReportContext;
-use crate::lab::assessment::{Assessment, Unobserved};
-use crate::lab::session::read_checker::BadRead;
-use crate::oracles::Severity;
 
 impl ReportContext<'_> {
     /// Lists the problems that violate no guarantee and that no request shows, such as an idle

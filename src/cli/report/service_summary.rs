@@ -7,17 +7,19 @@
 //! A variable named `level` holds the statistics of one group (or of all requests) before, during
 //! and after the faults.
 
+use faultlab_lab::Session;
+use faultlab_lab::assessment::Grade;
+use faultlab_lab::scenario::slo::RequestGroup;
+use faultlab_lab::service_levels::{
+    GroupServiceLevel, ObjectiveResult, Recovery, ServiceLevels, Stats, Status,
+};
+use faultlab_lab::text::service_levels as text;
+use faultlab_protocols::oracles::finding::format_rounded;
+use faultlab_sim::Span;
+use faultlab_support::english;
+
 use super::count_impact::ImpactUnit;
 use crate::cli::output::text_layout::percent;
-use crate::english;
-use crate::lab::Session;
-use crate::lab::assessment::Grade;
-use crate::lab::service_levels::{
-    GroupServiceLevel, ObjectiveResult, Recovery, RequestGroup, ServiceLevels, Stats, Status,
-};
-use crate::lab::text::service_levels as text;
-use crate::oracles::finding::format_rounded;
-use crate::sim::Span;
 
 /// Maximum number of request groups or SLOs named in one summary line.
 const NAMED_MAX: usize = 3;

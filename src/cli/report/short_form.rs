@@ -20,15 +20,15 @@
 //! `►` marks the step at which the system stopped tolerating the fault. An *incident* is a group of
 //! violations with a common cause.
 
+use faultlab_analysis::causes::{Brief, Confirmed, Line, Stage};
+use faultlab_lab::Change;
+use faultlab_support::english;
 use itertools::Itertools;
 
 use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
 use super::{Fix, Note, Report};
-use crate::causes::{Brief, Confirmed, Line, Stage};
 use crate::cli::explain_run::ExplainedChain;
-use crate::english;
-use crate::lab::Change;
 
 /// The width of the labels, such as `partial fix`.
 const LABEL_WIDTH: usize = 11;

@@ -8,12 +8,13 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_analysis::causes::Remedies;
+use faultlab_analysis::causes::counterfactual::confirm_remedy::{Fix as ConfirmedFix, Grade};
+use faultlab_lab::Change;
+use faultlab_protocols::oracles::client_harm::Harm;
+
 use super::group_violations::ViolationGroup;
 use super::{Fix, Note};
-use crate::causes::Remedies;
-use crate::causes::counterfactual::confirm_remedy::{Fix as ConfirmedFix, Grade};
-use crate::lab::Change;
-use crate::oracles::client_harm::Harm;
 
 /// Maximum number of fixes per incident.
 const FIXES_MAX: usize = 3;

@@ -6,14 +6,14 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_analysis::causes::counterfactual::broken_rule;
+use faultlab_support::english;
 use itertools::Itertools;
 
 use super::count_impact::Impact;
 use super::describe_faults::InjectedFault;
 use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
-use crate::causes::counterfactual::broken_rule;
-use crate::english;
 
 impl ReportContext<'_> {
     /// Returns the wordings of the cause of the impact `worst`, longest first. If the cause is

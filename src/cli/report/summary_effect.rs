@@ -4,17 +4,18 @@
 //! Most functions return several wordings of that sentence, longest first, so that `summary_line`
 //! can pick one that fits.
 
+use faultlab_lab::assessment::{Grade, Unobserved};
+use faultlab_protocols::oracles::display_names;
+use faultlab_protocols::oracles::finding::format_exact;
+use faultlab_sim::Instant;
+use faultlab_support::english;
+
 use super::collect_run_data::Request;
 use super::count_impact::{Impact, ImpactUnit};
 use super::format_times_and_ids::format_time;
 use super::incident_section::ReportContext;
 use super::service_summary::Services;
 use crate::cli::output::text_layout::percent;
-use crate::english;
-use crate::lab::assessment::{Grade, Unobserved};
-use crate::oracles::display_names;
-use crate::oracles::finding::format_exact;
-use crate::sim::Instant;
 
 impl ReportContext<'_> {
     /// Returns the wordings of the summary's effect. `worst` is `None` if there was no violation.

@@ -7,15 +7,15 @@
 //! `summary_effect` and `summary_cause` each write their sentence in several wordings, longest
 //! first. This module picks the first pair that fits on one line.
 
+use faultlab_lab::Names;
+use faultlab_lab::assessment::Grade;
+use faultlab_support::english;
 use unicode_width::UnicodeWidthStr;
 
 use super::count_impact::{ImpactUnit, of_whole_run};
 use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
 use crate::cli::output::text_layout::WIDTH;
-use crate::english;
-use crate::lab::Names;
-use crate::lab::assessment::Grade;
 
 /// The numbers of the scenario's expectations that the run did not meet, or could not judge.
 #[derive(Clone, Copy)]

@@ -15,15 +15,16 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::ops::ControlFlow;
 
+use faultlab_analysis::causes::counterfactual::pin_fault_targets;
+use faultlab_analysis::causes::{Chain, failures_avoided, pinned};
+use faultlab_protocols::oracles::{Finding, Severity, Signal, display_names};
+use faultlab_sim::{FaultId, TraceLevel};
+use faultlab_support::english;
+
 use super::Note;
 use super::describe_faults::InjectedFault;
 use super::group_violations::ViolationGroup;
 use super::incident_section::{ReportContext, limiting_mechanisms};
-use crate::causes::counterfactual::pin_fault_targets;
-use crate::causes::{Chain, failures_avoided, pinned};
-use crate::english;
-use crate::oracles::{Finding, Severity, Signal, display_names};
-use crate::sim::{FaultId, TraceLevel};
 
 impl ReportContext<'_> {
     /// Returns a note for each fault that none of `incidents` blames.

@@ -4,15 +4,14 @@
 //! of a service graph, or the nearest item on the screen. The items are the *hits* of the last
 //! frame: the rectangle and pane of each node or event that was drawn.
 
+use faultlab_lab::trace_queries::service_traffic::Flow;
+use faultlab_sim::Address;
 use ratatui::layout::Rect;
 
 use super::scrolling::select_row;
 use super::state::State;
-use crate::lab::trace_queries::service_traffic::Flow;
-use crate::sim::Address;
 use crate::tui::app;
-use crate::tui::input::command::Arrow;
-use crate::tui::input::command::Command;
+use crate::tui::input::command::{Arrow, Command};
 use crate::tui::lab::Lab;
 use crate::tui::overview::service_graph;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
@@ -209,8 +208,9 @@ fn scaled_centre(area: Rect) -> (i32, i32) {
 
 #[cfg(test)]
 mod tests {
+    use faultlab_sim::Address;
+
     use super::*;
-    use crate::sim::Address;
 
     #[test]
     fn arrow_selects_the_nearest_item_in_its_direction() {

@@ -16,6 +16,9 @@
 //! An *offer* is a group of commands that a screen lists under one label. The footer is made of
 //! them.
 
+use faultlab_course::talks::cast::RenderedCast;
+use faultlab_course::talks::homework_grading;
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use ratatui::style::{Color, Style};
@@ -24,31 +27,28 @@ use unicode_width::UnicodeWidthStr;
 use super::prompts::draw_prompt;
 use super::small_window::Notice;
 use super::state::{Overlay, State};
-use crate::english;
-use crate::talks::cast::RenderedCast;
-use crate::talks::homework_grading;
 use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, choose_overview};
-use crate::tui::overlays::{explanation, help, palette, share_token};
+use crate::tui::overlays::{explanation, help, palette_drawing, share_token};
 use crate::tui::overview::details::Details;
 use crate::tui::overview::footer::failure_class_keys;
-use crate::tui::overview::side_by_side;
+use crate::tui::overview::{self, side_by_side};
 use crate::tui::screen_context::footer::Footer;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
 use crate::tui::screen_context::{Context, key_hints, run_offers, with_run_view};
-use crate::tui::views::pane_layout;
-use crate::tui::views::pane_layout::HEIGHT_MIN;
+use crate::tui::views;
+use crate::tui::views::pane_layout::{self, HEIGHT_MIN};
 use crate::tui::views::view_inputs::{Drawn, Hit, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::cells;
 use crate::tui::widgets::drawing::{clear_area, put};
-use crate::tui::widgets::key_row::KeySpot;
+use crate::tui::widgets::key_row::{self, KeySpot};
 use crate::tui::widgets::paragraphs::{split_bottom, split_top, wrapped};
-use crate::tui::widgets::spans::draw_rows;
+use crate::tui::widgets::spans::{self, draw_rows};
 use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
-use crate::tui::widgets::{cells, key_row, spans};
-use crate::tui::{boards, exercise, home, incident, manual, overview, slide, views};
+use crate::tui::{boards, exercise, home, incident, manual, slide};
 
 const FOOTER_ROWS: u16 = 1;
 /// On a narrower screen, the status message gets two rows instead of one.
@@ -245,7 +245,7 @@ fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) 
         }
         Overlay::Palette(palette) => {
             *drawn = Drawn::default();
-            palette::draw(&state.context(), palette, area, buf, drawn);
+            palette_drawing::draw(&state.context(), palette, area, buf, drawn);
         }
         Overlay::Glossary(glossary) => glossary.draw(&state.theme, area, buf),
         Overlay::Share(shared) => share_token::draw(&state.context(), shared, area, buf),

@@ -12,6 +12,7 @@ use itertools::Itertools;
 
 use super::state::{Overlay, State};
 use super::{controllers, perform};
+use crate::tui::app::controllers::talk_keys;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, Modifiers};
 use crate::tui::screen_context::front::Front;
@@ -55,7 +56,7 @@ fn handle_on_screen(state: &mut State, key: Key) {
 
 /// Gives a key to an open talk, lesson or text field. If none takes it, performs its command.
 fn route(state: &mut State, key: Key) {
-    if controllers::navigate_talk::key(state, key) {
+    if talk_keys::key(state, key) {
         return;
     }
     if opens_help_from_text_field(state, key) {
@@ -146,7 +147,7 @@ fn as_digit(state: &mut State, key: Key) -> Key {
 /// Types pasted text as a single line if a text field is open. Otherwise ignores it, because each
 /// character would trigger an action.
 pub(super) fn paste(state: &mut State, text: &str) {
-    if controllers::navigate_talk::paste(state, text) {
+    if talk_keys::paste(state, text) {
         return;
     }
     if !state.has_text_input() {

@@ -4,22 +4,21 @@
 //! other kind, an *exercise*, whose pages are drawn around a run. A `Tutor` holds the position in
 //! an exercise.
 
+use faultlab_course::lessons::format::diagrams_and_metrics::Picture;
+use faultlab_course::lessons::lint::visit_pages::visit_all_pages;
+use faultlab_course::lessons::{Exercise, LessonFile, Tutor, read_lesson};
+use faultlab_lab::parse::source_map::Step::{Field, Item};
+use faultlab_lab::{Problem, Report, Session};
 use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lab::parse::source_map::Step::{Field, Item};
-use crate::lab::{Problem, Report, Session};
-use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::lessons::lint::visit_pages::visit_all_pages;
-use crate::lessons::{Exercise, LessonFile, Tutor, read_lesson};
 use crate::tui::app::state::State;
 use crate::tui::course;
-use crate::tui::exercise::screen;
-use crate::tui::exercise::screen::Fit;
+use crate::tui::exercise::screen::{self, Fit};
 use crate::tui::lab::Lab;
 use crate::tui::lab::exercise_controller::ExerciseController;
-use crate::tui::screen_context::startup_options::{Options, Start};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 use crate::tui::views::view_inputs::Drawn;
 
 const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
@@ -27,7 +26,7 @@ const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 /// Draws every page of a lesson file, and warns of what does not fit. These are never errors,
 /// because the layout may change with any release. An invalid file has none.
 pub fn layout_warnings(name: &str, text: &str) -> Vec<Report> {
-    let mut state = State::new(Start::Home, Options::default());
+    let mut state = State::new(StartScreen::Home, StartupOptions::default());
     let problems = match read_lesson(name, text) {
         Ok(LessonFile::Exercise(exercise)) => check_exercise(&mut state, name, &exercise),
         Ok(LessonFile::Lesson(lesson)) => {

@@ -21,7 +21,7 @@ pub mod controllers;
 pub mod draw;
 mod keys;
 mod lesson_layout_lint;
-pub mod mouse_and_arrows;
+mod mouse_and_arrows;
 mod prompts;
 #[cfg(feature = "terminal")]
 pub(crate) mod recording;
@@ -36,6 +36,7 @@ pub mod touch_buttons;
 mod unsaved;
 
 use self::controllers::open_home_selection as home;
+use faultlab_lab::Replay;
 #[cfg(feature = "terminal")]
 pub(super) use keys::is_too_small;
 pub use lesson_layout_lint::layout_warnings;
@@ -51,8 +52,6 @@ use super::screen_context::screen::{Request, Screen};
 use crate::tui::incident;
 use crate::tui::screen_context::front::Front;
 use crate::tui::widgets::scroll::PAGE_ROWS;
-
-use crate::lab::Replay;
 
 /// Handles an input event. Returns whether the screen may need to be redrawn.
 pub fn input(state: &mut State, event: impl Into<Event>) -> bool {

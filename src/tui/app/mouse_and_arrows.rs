@@ -4,13 +4,12 @@
 //! Drawing a frame records its *hits*: the rectangle and pane of each item that can be selected,
 //! such as a node or an event. A click selects the topmost hit under the pointer.
 
+use faultlab_lab::Seek;
 use ratatui::layout::{Position, Rect};
 
 use super::scrolling::{focus_pane, wheel};
 use super::state::{Overlay, State};
-use crate::lab::Seek;
-use crate::tui::app;
-use crate::tui::app::controllers;
+use crate::tui::app::{self, controllers};
 use crate::tui::input::{Key, Mouse};
 use crate::tui::screen_context::front::Front;
 use crate::tui::views::timeline;

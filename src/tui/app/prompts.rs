@@ -5,12 +5,12 @@
 
 use std::borrow::Cow;
 
+use faultlab_course::talks::audience_votes;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use tui_input::Input;
 
 use super::state::State;
-use crate::talks::audience_votes;
 use crate::tui::input::command::{Command, SMALLER_LARGER};
 use crate::tui::lab::Lab;
 use crate::tui::lab::comparison_menu::MenuRow;
@@ -19,11 +19,11 @@ use crate::tui::overlays::modal_prompts::{Prompt, PromptList, PromptPurpose};
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::{clear_area, put};
-use crate::tui::widgets::key_row::KeyHint;
+use crate::tui::widgets::key_row::{self, KeyHint};
+use crate::tui::widgets::menu;
 use crate::tui::widgets::paragraphs::{Prose, split_bottom};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
-use crate::tui::widgets::{key_row, menu};
 
 pub(super) fn draw_prompt(
     state: &State,

@@ -4,6 +4,13 @@
 //! it to a `Sink` with its duration. A *story* is the playback of an incident (a real outage),
 //! which moves through samples of the run. A *stop* is a position at which a talk pauses.
 
+use faultlab_analysis::causes::attribution::EXPORT_EVENTS_MAX;
+use faultlab_course::lessons::course::markup::Phrase;
+use faultlab_course::talks::cast::RenderedCast;
+use faultlab_course::talks::{Phase, Talk, TalkPosition};
+use faultlab_lab::incidents::reading_us;
+use faultlab_lab::session::service_samples::PERIOD;
+use faultlab_sim::{Instant, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -11,13 +18,6 @@ use super::controllers::navigate_talk;
 use super::small_window::Notice;
 use super::state::State;
 use super::{draw, talk_rehearsal};
-use crate::causes::attribution::EXPORT_EVENTS_MAX;
-use crate::incidents::reading_us;
-use crate::lab::session::service_samples::PERIOD;
-use crate::lessons::course::markup::Phrase;
-use crate::sim::{Instant, Span};
-use crate::talks::cast::RenderedCast;
-use crate::talks::{Phase, Talk, TalkPosition};
 use crate::tui::input::command::TalkAction;
 use crate::tui::lab::Lab;
 use crate::tui::overview::side_by_side;

@@ -3,11 +3,11 @@
 //! Manual mode (the user delivers each message) and the explanation of a failure each have a scroll
 //! offset. The sequence diagram of an ordinary run scrolls by moving its selection instead.
 
+use faultlab_sim::EventId;
 use ratatui::buffer::Buffer;
 
 use super::controllers::drive_lesson;
 use super::{draw, keys, perform};
-use crate::sim::EventId;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::Code;
 use crate::tui::input::command::Command;

@@ -7,14 +7,15 @@
 use std::any::Any;
 use std::path::PathBuf;
 
+use faultlab_course::lessons::Input;
+use faultlab_course::lessons::meter::Meter;
+use faultlab_lab::Replay;
+
 use super::controllers::{
     drive_lesson, exam, open_full_screen_pages, open_home_selection, short_path,
 };
-use super::state::{OpenScreen, Overlay, State};
+use super::state::{Overlay, State};
 use super::unsaved::Pending;
-use crate::lab::Replay;
-use crate::lessons::Input;
-use crate::lessons::meter::Meter;
 use crate::tui::exercise::GlossaryOverlay;
 use crate::tui::home::showcase::Showcase;
 use crate::tui::lab::Lab;
@@ -22,9 +23,9 @@ use crate::tui::lab::setting_form::SettingForm;
 use crate::tui::overlays::help;
 use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::overlays::setting_history::SettingHistory;
-use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::screen_context::screen::{Request, Screen};
-use crate::tui::screen_context::{Context, Practice, SearchEntry};
+use crate::tui::screen_context::startup_options::LessonStatus;
+use crate::tui::screen_context::{Context, OpenScreen, Practice, SearchEntry};
 
 type SaveTheme = fn(&str) -> Result<(), String>;
 type SaveReplay = fn(&Replay) -> Result<PathBuf, String>;

@@ -6,11 +6,11 @@
 
 use std::collections::VecDeque;
 
+use faultlab_lab::{Names, Reopened, Session};
 use ratatui::layout::Rect;
 
 use super::small_window::Notice;
 use super::stack::App;
-use crate::lab::{Names, Reopened, Session};
 use crate::tui::app::controllers;
 use crate::tui::boards::{Board, Lattice, Remedies, Table};
 use crate::tui::home::Home;
@@ -20,13 +20,14 @@ use crate::tui::input::keymap::{Keymap, KeysError};
 use crate::tui::lab::Lab;
 use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::overlays::palette::Palette;
-use crate::tui::screen_context::Context;
-pub use crate::tui::screen_context::OpenScreen;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Screen;
-use crate::tui::screen_context::startup_options::{FIRST_RUN, Options, Shared, Start, first_run};
+use crate::tui::screen_context::startup_options::{
+    FIRST_RUN, Shared, StartScreen, StartupOptions, first_run,
+};
+use crate::tui::screen_context::{Context, OpenScreen};
 use crate::tui::talk::presenter::Presenter;
-pub use crate::tui::views::view_inputs::Drawn;
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::theme::Theme;
 
 /// How many ticks a toast stays visible, about six seconds. Any key dismisses it.
@@ -89,7 +90,7 @@ pub struct State {
     pub toast: Option<Toast>,
     /// Recent toast messages, newest last.
     pub toast_history: VecDeque<String>,
-    pub options: Options,
+    pub options: StartupOptions,
     pub keymap: Keymap,
     pub theme: Theme,
     /// Positions of the clickable regions and the cursor in the last frame.
@@ -106,7 +107,7 @@ pub struct State {
 
 impl State {
     /// Reads the progress of a lesson, and tells the user if a progress file could not be read.
-    pub(crate) fn progress(&mut self, lesson: &str) -> crate::lessons::LessonProgress {
+    pub(crate) fn progress(&mut self, lesson: &str) -> faultlab_course::lessons::LessonProgress {
         let (progress, damage) = self.options.progress(lesson);
         if let Some(message) = damage {
             self.show_toast(message);
@@ -115,14 +116,14 @@ impl State {
     }
 
     /// Returns the scenario of the open run, if there is one.
-    pub(crate) fn scenario(&self) -> Option<&crate::lab::Scenario> {
+    pub(crate) fn scenario(&self) -> Option<&faultlab_lab::Scenario> {
         self.lab.as_ref().map(|lab| lab.session().scenario())
     }
 
     /// Creates the state and opens `start`.
     ///
     /// Errors in the user's keymap are shown on screen, and its valid bindings still apply.
-    pub fn new(start: Start, options: Options) -> State {
+    pub fn new(start: StartScreen, options: StartupOptions) -> State {
         let mut keymap = Keymap::default();
         keymap.spells_arrows = options.ascii;
         let keymap_errors = match &options.keys {
@@ -206,31 +207,31 @@ impl State {
     }
 
     /// Opens a run, or the home screen.
-    pub fn open(&mut self, start: Start) {
+    pub fn open(&mut self, start: StartScreen) {
         match start {
-            Start::Home => self.open_screen = OpenScreen::Home,
-            Start::Lab { scenario, seed, name } => {
+            StartScreen::Home => self.open_screen = OpenScreen::Home,
+            StartScreen::Lab { scenario, seed, name } => {
                 self.open_run(Lab::new(Session::new(*scenario, seed), name));
             }
-            Start::Homework { scenario, seed, homework } => {
+            StartScreen::Homework { scenario, seed, homework } => {
                 let name = homework.scenario.clone();
                 let mut lab = Lab::new(Session::for_homework(*scenario, seed, *homework), name);
                 lab.skip_to_first_response();
                 self.open_run(lab);
             }
-            Start::ScenarioFile { file, seed, name } => {
+            StartScreen::ScenarioFile { file, seed, name } => {
                 let mut lab = Lab::new(Session::new(file.scenario, seed), name);
                 lab.what_ifs = file.what_if.into_iter().map(|what_if| what_if.change).collect();
                 self.open_run(lab);
             }
-            Start::Replay { session, name } => self.open_run_paused(*session, name),
-            Start::Reopened { session, name, divergence } => {
+            StartScreen::Replay { session, name } => self.open_run_paused(*session, name),
+            StartScreen::Reopened { session, name, divergence } => {
                 let reopened = Reopened { session: *session, divergence: Some(divergence) };
                 let notes = reopened.notes();
                 self.open_run_paused(reopened.session, name);
                 self.show_toast(notes.join("; "));
             }
-            Start::Talk(presenter) => {
+            StartScreen::Talk(presenter) => {
                 let stop = presenter.stop;
                 let notes = presenter.talk.replay_notes.join("; ");
                 self.presenter = Some(presenter);
@@ -239,19 +240,19 @@ impl State {
                     self.show_toast(notes);
                 }
             }
-            Start::Lesson(name) => controllers::drive_lesson::open(self, &name),
-            Start::Incident { incident, run } => {
+            StartScreen::Lesson(name) => controllers::drive_lesson::open(self, &name),
+            StartScreen::Incident { incident, run } => {
                 self.open(*run);
                 if let Some(lab) = &mut self.lab {
                     lab.show_as_incident(incident);
                 }
             }
-            Start::Review => controllers::run_spaced_review::open(self),
+            StartScreen::Review => controllers::run_spaced_review::open(self),
         }
     }
 
     /// Opens a run that the user has chosen, or shows why it cannot be opened.
-    pub(crate) fn open_or_report(&mut self, start: Result<Start, String>) {
+    pub(crate) fn open_or_report(&mut self, start: Result<StartScreen, String>) {
         match start {
             Ok(start) => self.discard_run(|state| state.open(start)),
             Err(reason) => self.show_toast(reason),
@@ -260,7 +261,7 @@ impl State {
 
     /// Opens the default cluster scenario with seed 1.
     pub fn open_first_run(&mut self) {
-        self.open(Start::lab(first_run(), 1, FIRST_RUN));
+        self.open(StartScreen::lab(first_run(), 1, FIRST_RUN));
     }
 
     /// Opens the default cluster scenario and skips past its first election, so that there is
@@ -460,7 +461,7 @@ impl State {
 }
 
 /// Returns the named theme, adapted to the terminal's characters and colours.
-fn resolve_theme(options: &Options, name: &str) -> Option<Theme> {
+fn resolve_theme(options: &StartupOptions, name: &str) -> Option<Theme> {
     let theme = Theme::named(name)?.with_ascii(options.ascii);
     let theme = if options.true_colour { theme } else { theme.with_few_colours() };
     Some(if options.no_colour { theme.without_colour() } else { theme })

@@ -13,27 +13,26 @@
 
 use std::collections::BTreeMap;
 
+use faultlab_course::lessons::course::usage::Usage;
+use faultlab_course::talks::audience_votes::Votes;
+use faultlab_course::talks::cast::RehearsalProblem;
+use faultlab_course::talks::file::former_headlines;
+use faultlab_course::talks::{Slide, Talk, TalkPosition};
+use faultlab_sim::rng::mix;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::state::State;
 use super::{controllers, draw};
-use crate::lessons::course::usage::Usage;
-use crate::sim::rng::mix;
-use crate::talks::audience_votes::Votes;
-use crate::talks::cast::RehearsalProblem;
-use crate::talks::file::former_headlines;
-use crate::talks::{Slide, Talk, TalkPosition};
 use crate::tui::course::figure::FigureReport;
 use crate::tui::export::svg::glyphs;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
 use crate::tui::overview::headline::Headline;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::overview::talk_slides::caption;
-use crate::tui::overview::talk_slides::caption::Card;
-use crate::tui::screen_context::startup_options::{Options, Start};
+use crate::tui::overview::talk_slides::caption::{self, Card};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::talk::variant_runs::VariantRuns;
 use crate::tui::views::view_inputs::{Drawn, RunView};
@@ -147,8 +146,8 @@ pub enum KeyTiming {
 
 /// Opens a talk at its title slide.
 pub(super) fn open(talk: &Talk) -> State {
-    let options = Options { theme: THEME.to_owned(), ..Options::default() };
-    let start = Start::Talk(Box::new(Presenter::new("rehearsal".to_owned(), talk.clone())));
+    let options = StartupOptions { theme: THEME.to_owned(), ..StartupOptions::default() };
+    let start = StartScreen::Talk(Box::new(Presenter::new("rehearsal".to_owned(), talk.clone())));
     State::new(start, options)
 }
 
@@ -302,7 +301,7 @@ impl TalkSnapshot {
         if !is_open {
             let mut presenter = Presenter::new(self.name, self.talk);
             presenter.stop = self.stop;
-            state.open(Start::Talk(Box::new(presenter)));
+            state.open(StartScreen::Talk(Box::new(presenter)));
         }
         if let Some(presenter) = state.presenter.as_deref_mut() {
             presenter.votes = self.votes;

@@ -3,12 +3,12 @@
 //! `of` builds the buttons from the same *offers* (groups of commands with one label) as the
 //! footer. A button only names a key, so a tap behaves exactly like that key press.
 
+use faultlab_course::lessons::{Input, Offer};
+
 use super::state::{Overlay, State};
-use crate::lessons::{Input, Offer};
 use crate::tui::app::controllers;
 use crate::tui::home;
-use crate::tui::input::command::Arrow;
-use crate::tui::input::command::{Command, LEFT_RIGHT, Scope};
+use crate::tui::input::command::{Arrow, Command, LEFT_RIGHT, Scope};
 use crate::tui::input::keymap::{Keymap, parse};
 use crate::tui::input::{Key, fault_keys};
 use crate::tui::lab::Lab;
@@ -236,12 +236,12 @@ fn buttons_for_offer(keymap: &Keymap, offer: &Offer) -> Vec<Button> {
 mod tests {
     use super::*;
     use crate::tui::app;
-    use crate::tui::screen_context::startup_options::{Options, Start};
+    use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 
     #[test]
     #[ignore = "slow"]
     fn every_key_that_is_shown_has_a_button_and_every_button_is_a_key() {
-        let mut state = State::new(Start::Home, Options::default());
+        let mut state = State::new(StartScreen::Home, StartupOptions::default());
         for key in ["", "enter", "8", "esc", "t", "T", "esc", "?", "esc", ":", "esc"] {
             if let Some(key) = Button::parse_key(key) {
                 app::input(&mut state, key);
@@ -260,8 +260,8 @@ mod tests {
 
     #[test]
     fn a_lesson_is_answered_by_buttons() {
-        let first = Start::Lesson("fault-error-failure".to_owned());
-        let mut state = State::new(first, Options::default());
+        let first = StartScreen::Lesson("fault-error-failure".to_owned());
+        let mut state = State::new(first, StartupOptions::default());
         for _ in 0..10 {
             let buttons = of(&state);
             if buttons.iter().any(|button| button.key == "2" && button.label == "choose") {

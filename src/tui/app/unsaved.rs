@@ -6,12 +6,14 @@
 
 use std::fmt;
 
-use super::state::{OpenScreen, State};
-use crate::lab::Replay;
+use faultlab_lab::Replay;
+
+use super::state::State;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key};
 use crate::tui::lab::Lab;
 use crate::tui::overlays::modal_prompts::Prompt;
+use crate::tui::screen_context::OpenScreen;
 use crate::tui::screen_context::screen::{Request, Screen};
 
 /// What happens if the user agrees to discard the run.

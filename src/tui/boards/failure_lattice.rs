@@ -7,16 +7,16 @@
 //! One class *can simulate* another if it can behave so that only the faulty node could tell the
 //! two apart.
 
+use faultlab_analysis::experiments::Trials;
+use faultlab_analysis::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
+use faultlab_lab::Replay;
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::english;
-use crate::experiments::Trials;
-use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
-use crate::lab::Replay;
 use crate::tui::background::Background;
 use crate::tui::input::command::Arrow;
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{Prose, split_top};
 use crate::tui::widgets::styled_row::clip;
@@ -93,13 +93,13 @@ impl Lattice {
 
     /// Returns the run that demonstrates the selected claim about two failure classes, or `None` if
     /// the claim is not checked yet.
-    pub(super) fn selected_run(&self) -> Option<Result<Start, String>> {
+    pub(super) fn selected_run(&self) -> Option<Result<StartScreen, String>> {
         let proved = self.claim_results.get(self.selected)?;
         let name = format!("{}, {}", proved.simulator_class.title(), proved.of.title());
         // The result holds a replay token, a string from which its run can be recreated.
         let opened = Replay::from_token(&proved.token).and_then(|replay| replay.open());
         Some(match opened {
-            Ok(session) => Ok(Start::Replay { session: Box::new(session), name }),
+            Ok(session) => Ok(StartScreen::Replay { session: Box::new(session), name }),
             Err(error) => Err(error.to_string()),
         })
     }

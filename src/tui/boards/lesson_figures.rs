@@ -4,15 +4,15 @@
 //! The *tolerance table* has a row per protocol and a column per failure class. Each cell is the
 //! measured verdict, such as "tolerated" or "unsafe". A lesson can hide cells behind a `?`.
 
+use faultlab_analysis::experiments::tolerance::{Strength, Verdict, classes, row};
+use faultlab_course::lessons::format::side_runs::ToleranceCell;
+use faultlab_protocols::faults::Class;
 use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::scrolling_table::{Grid, GridCell};
 use super::tolerance_cells;
-use crate::experiments::tolerance::{Strength, Verdict, classes, row};
-use crate::faults::Class;
-use crate::lessons::format::side_runs::ToleranceCell;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::split_top;

@@ -7,20 +7,20 @@
 //! advance, so the table only reads their results. Below the table are a legend and the
 //! measurements for the selected cell. Enter opens that cell's run without the mechanism.
 
+use faultlab_analysis::experiments::mechanism_effects::{
+    Difference, Effect, MechanismRow, Played, Runs, Trend, stored,
+};
+use faultlab_protocols::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
+use faultlab_protocols::mechanisms;
+use faultlab_support::english;
 use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::scrolling_table::{COLUMN_WIDTH_MIN, Grid, GridCell, GridRow};
 use super::tolerance_cells::display_name;
-use crate::english;
-use crate::experiments::mechanism_effects::{
-    Difference, Effect, MechanismRow, Played, Runs, Trend, stored,
-};
-use crate::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
-use crate::mechanisms;
 use crate::tui::input::command::Arrow;
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -100,12 +100,12 @@ impl Remedies {
 
     /// Returns the run to open for the selected table cell. It has the cell's mechanism turned off,
     /// and uses the seed on which that mechanism made the most difference.
-    pub(super) fn selected_run(&self) -> Option<Start> {
+    pub(super) fn selected_run(&self) -> Option<StartScreen> {
         let experiment = self.experiment.as_ref().ok()?;
         let cell = (self.selected_row, self.selected_class());
         let (scenario, seed) = experiment.without(cell, &self.finished_runs)?;
         let mechanism = &self.mechanism_rows.get(self.selected_row)?.mechanism;
-        Some(Start::lab(scenario, seed, format!("{} without {mechanism}", self.protocol)))
+        Some(StartScreen::lab(scenario, seed, format!("{} without {mechanism}", self.protocol)))
     }
 
     /// Draws the table and the details of the selected cell.

@@ -1,10 +1,10 @@
 //! The page that lists a run's switches: fault-tolerance mechanisms that can be turned on or off
 //! while it runs.
 
+use faultlab_protocols::mechanisms;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::mechanisms;
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::drawing::{draw_centred_box, put};
 use crate::tui::widgets::paragraphs::{Prose, split_top};
@@ -73,9 +73,10 @@ fn describe(switch: &str, prose: &mut Prose<'_>) {
 
 #[cfg(test)]
 mod tests {
-    use crate::lab::scenario::builtin;
-    use crate::lab::{Scenario, Session};
-    use crate::mechanisms::{of_switch, option_effect, rules};
+    use faultlab_lab::scenario::builtin;
+    use faultlab_lab::{Scenario, Session};
+    use faultlab_protocols::mechanisms::{of_switch, option_effect, rules};
+
     use crate::tui::lab::Lab;
 
     #[test]

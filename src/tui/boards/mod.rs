@@ -18,16 +18,16 @@ pub(crate) mod taxonomy;
 mod tolerance_cells;
 mod tolerance_table;
 
-pub use failure_lattice::Lattice;
-pub use mechanism_effects_table::Remedies;
+pub(crate) use failure_lattice::Lattice;
+pub(crate) use mechanism_effects_table::Remedies;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-pub use taxonomy::Taxonomy;
-pub use tolerance_table::Table;
+pub(crate) use taxonomy::Taxonomy;
+pub(crate) use tolerance_table::Table;
 
 use super::input::command::{ARROWS, Command, Scope};
 use super::screen_context::screen::{Commands, Offer};
-use super::screen_context::startup_options::Start;
+use super::screen_context::startup_options::StartScreen;
 use super::widgets::paragraphs::split_top;
 use super::widgets::styled_row::Row;
 use super::widgets::theme::{StyleRole, Theme};
@@ -240,7 +240,7 @@ pub(super) enum BoardRequest {
     Notify(&'static str),
     Close,
     /// Open this run, or show the error message if it could not be created.
-    OpenRun(Result<Start, String>),
+    OpenRun(Result<StartScreen, String>),
     /// Toggle the mechanism with this index.
     ToggleMechanism(usize),
     /// Start a new cluster and inject a fault of the failure class bound to this digit key.
@@ -255,7 +255,7 @@ mod tests {
     use crate::tui::app::draw as frame;
     use crate::tui::app::state::State;
     use crate::tui::input::Code;
-    use crate::tui::screen_context::startup_options::{Options, Start};
+    use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 
     fn drawn(state: &State) -> Buffer {
         let area = Rect::new(0, 0, 120, 36);
@@ -267,7 +267,7 @@ mod tests {
     #[test]
     #[ignore = "slow"]
     fn reopened_board_keeps_its_state() {
-        let mut state = State::new(Start::Home, Options::default());
+        let mut state = State::new(StartScreen::Home, StartupOptions::default());
         for board in [Command::Table, Command::Lattice] {
             app::perform(&mut state, board);
             let fresh = drawn(&state);
@@ -291,7 +291,7 @@ mod tests {
 
     #[test]
     fn the_footer_says_what_enter_does() {
-        let mut state = State::new(Start::Home, Options::default());
+        let mut state = State::new(StartScreen::Home, StartupOptions::default());
         state.open_first_run();
         for (board, does) in [(Command::Switches, "toggle"), (Command::Table, "open the run")] {
             app::perform(&mut state, board);

@@ -3,19 +3,19 @@
 //! A `Cell` holds the stored `Verdict` of one protocol against one failure class. There is a table
 //! for each `Strength`: with one fault, and with more faults than the protocol is designed for.
 
+use faultlab_analysis::experiments::tolerance::{
+    Cell, RARE_MARK, Strength, Verdict, classes, protocols, rare_meaning, row, stored,
+};
+use faultlab_lab::Session;
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::replay::REPLAY_STEPS_MAX;
+use faultlab_protocols::faults::Class;
+use faultlab_sim::Instant;
 use itertools::Itertools;
 
 use super::BoardRequest;
 use super::scrolling_table::{COLUMN_WIDTH_MIN, Grid, GridCell, GridRow};
-use crate::experiments::tolerance::{
-    Cell, RARE_MARK, Strength, Verdict, classes, protocols, rare_meaning, row, stored,
-};
-use crate::faults::Class;
-use crate::lab::Session;
-use crate::lab::parse::name_lookup;
-use crate::lab::replay::REPLAY_STEPS_MAX;
-use crate::sim::Instant;
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::StyleRole;
@@ -178,13 +178,13 @@ pub(super) fn open(cell: Option<&Cell>) -> BoardRequest {
 
 /// Simulates the run with the cell's worst outcome again, from its stored seed up to its stored
 /// time.
-fn worst_run(cell: &Cell) -> Option<Start> {
+fn worst_run(cell: &Cell) -> Option<StartScreen> {
     let scenario = cell.scenario()?;
     let worst = cell.worst.as_ref()?;
     let name = scenario.title.clone();
     let mut session = Session::new(scenario, worst.seed);
     session.advance_to(Instant(worst.at.0), REPLAY_STEPS_MAX);
-    Some(Start::Replay { session: Box::new(session), name })
+    Some(StartScreen::Replay { session: Box::new(session), name })
 }
 
 /// Returns a protocol's display name, such as `PBFT` for `pbft`.
@@ -194,10 +194,11 @@ pub(super) fn display_name(protocol: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use faultlab_lab::assessment::{Assessment, State};
+    use faultlab_sim::Span;
+    use faultlab_support::share;
+
     use super::*;
-    use crate::lab::assessment::{Assessment, State};
-    use crate::share::share;
-    use crate::sim::Span;
     use crate::tui::overview::headline::word;
 
     /// Returns whether the lab's verdict is the table's.
@@ -226,7 +227,8 @@ mod tests {
     fn each_cell_agrees_with_the_run_that_it_opens() {
         let mut wrong = Vec::new();
         for cell in share(stored().iter().filter(|cell| cell.strength == Strength::OneFault)) {
-            let BoardRequest::OpenRun(Ok(Start::Replay { mut session, .. })) = open(Some(cell))
+            let BoardRequest::OpenRun(Ok(StartScreen::Replay { mut session, .. })) =
+                open(Some(cell))
             else {
                 assert_eq!(cell.verdict, Verdict::NotApplicable);
                 continue;

@@ -5,12 +5,12 @@
 //! There are results for two *strengths*, between which the user switches: one fault, and more
 //! faults than the protocol is designed for.
 
+use faultlab_analysis::experiments::tolerance::{Cell, Strength, classes, protocols, row};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::scrolling_table::Grid;
 use super::{Board, tolerance_cells};
-use crate::experiments::tolerance::{Cell, Strength, classes, protocols, row};
 use crate::tui::input::command::Arrow;
 use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::theme::{StyleRole, Theme};

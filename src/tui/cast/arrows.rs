@@ -5,8 +5,9 @@
 //! receivers are indices into the scene's actors. Arrows between the same two cards run side by
 //! side, each in its own *lane*.
 
-use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
-use crate::lessons::course::picture::{Actor, Anomaly, Row, Scene};
+use faultlab_course::lessons::course::picture::{Actor, Anomaly, Row, Scene};
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::DropPoint;
+
 use crate::tui::views::message_chart;
 use crate::tui::widgets::stage::{Colours, Delivery, FORGED_MARK, Loss, Packet};
 use crate::tui::widgets::theme::StyleRole;

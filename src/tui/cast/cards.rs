@@ -5,6 +5,8 @@
 //! This file decides the cards' contents and sizes, `seating` decides their places, and
 //! `widgets::stage` draws them.
 
+use faultlab_course::lessons::course::picture::{Actor, Line, Scene, state_word};
+use faultlab_sim::ProcessState;
 use ratatui::layout::{Rect, Size};
 
 use super::seating::{self, Arrangement};
@@ -12,11 +14,8 @@ use super::{
     Painter, arrows, drawn_value, has_seats, is_graphic, is_seated_in_one_row, value_width, width,
     zones,
 };
-use crate::lessons::course::picture::{Actor, Line, Scene, state_word};
-use crate::sim::ProcessState;
 use crate::tui::widgets::canvas::BorderStyle;
-use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::Spans;
+use crate::tui::widgets::spans::{self, Spans};
 use crate::tui::widgets::stage::{Card, CardPlaces, Drawing, Fence, FenceKind, Packet, Stage};
 use crate::tui::widgets::theme::StyleRole;
 

@@ -9,10 +9,10 @@
 //! `Scene::chain` has the name of each stage that has occurred, such as `crash`, and `None` for the
 //! others.
 
+use faultlab_course::lessons::course::picture::{STAGES, Scene};
 use ratatui::layout::Rect;
 
 use super::{CHAIN_STYLES, Painter, width};
-use crate::lessons::course::picture::{STAGES, Scene};
 use crate::tui::widgets::theme::StyleRole;
 
 const PENDING: &str = "none yet";

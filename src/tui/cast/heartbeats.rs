@@ -12,13 +12,12 @@
 //! a `Timeline`, `over` is the length of the time axis, and `top` is the silence at the top of the
 //! plot. Bars are measured in eighths of a row, the steps of the block characters.
 
+use faultlab_course::lessons::course::heartbeats::{SuspicionStart, Timeline};
+use faultlab_course::lessons::course::picture::state_word;
+use faultlab_sim::{Instant, ProcessState, Span, event_and_timer_text};
 use ratatui::layout::Rect;
 
 use super::{FAULT_STYLE, Painter, below, value_width, width};
-use crate::lab::text::durations;
-use crate::lessons::course::heartbeats::{SuspicionStart, Timeline};
-use crate::lessons::course::picture::state_word;
-use crate::sim::{Instant, ProcessState, Span};
 use crate::tui::widgets::theme::StyleRole;
 
 const LEFT_MARGIN: u16 = "heartbeats ".len() as u16;
@@ -202,7 +201,7 @@ impl Plot<'_> {
 
             // From ten minutes on, show whole minutes.
             let label = match measured.0 / Span::secs(60).0 {
-                ..10 => format!("▲ measured: {}", durations::format_duration(measured)),
+                ..10 => format!("▲ measured: {}", event_and_timer_text::format_duration(measured)),
                 minutes => format!("▲ measured: {minutes} min"),
             };
             painter.canvas.put(last_x + 2, self.area.y, &label, StyleRole::Error);
@@ -221,7 +220,7 @@ impl Plot<'_> {
 
     fn draw_silence_axis(&self, painter: &mut Painter<'_, '_>) {
         let area = self.area;
-        let top_label = durations::format_duration(self.timeline.top);
+        let top_label = event_and_timer_text::format_duration(self.timeline.top);
         let left = area.x - 1 - width(&top_label).min(LEFT_MARGIN - 1);
         painter.put((left, area.y), &top_label, StyleRole::Muted);
 

@@ -28,15 +28,15 @@ use unicode_width::UnicodeWidthStr;
 
 pub(crate) use pointer::Anchors;
 
-use crate::lab::session::diagram::Cell;
-use crate::lessons::course::format::View;
-use crate::lessons::course::picture::{Chart, Line, Picture, Scene};
+use faultlab_course::lessons::course::format::View;
+use faultlab_course::lessons::course::picture::{Chart, Line, Picture, Scene};
+use faultlab_protocols::protocols::common::diagram::Cell;
+
 use crate::tui::overview::cluster::diagram::{curve, table as protocol_table};
 use crate::tui::overview::rate_chart;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
-use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::Spans;
+use crate::tui::widgets::spans::{self, Spans};
 use crate::tui::widgets::theme::StyleRole;
 
 pub(crate) const FAULT_STYLE: StyleRole = StyleRole::Active;

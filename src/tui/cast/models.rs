@@ -9,10 +9,10 @@
 //! Only the Byzantine model includes amnesia, so that box is beside the others. Classes that are
 //! not part of this hierarchy, such as partitions, are listed beneath the boxes.
 
+use faultlab_course::lessons::course::format::Model;
 use ratatui::layout::{Constraint, Margin, Rect};
 
 use super::{Painter, below, width};
-use crate::lessons::course::format::Model;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;

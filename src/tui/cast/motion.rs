@@ -11,7 +11,7 @@
 //! During a *flight*, the previous frame is still shown, with the next frame's new message
 //! travelling across it. A scene's `rows` are its messages and its other events, in order.
 
-use crate::lessons::course::picture::Picture;
+use faultlab_course::lessons::course::picture::Picture;
 
 /// The time to read the start of a sentence before its animation begins.
 pub(crate) const LEAD_US: u64 = 1_200_000;

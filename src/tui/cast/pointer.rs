@@ -7,12 +7,12 @@
 //! The highlight is reverse video. That needs no colour and no room, and looks nothing like a
 //! message.
 
+use faultlab_course::lessons::course::claim::Claim;
+use faultlab_course::lessons::course::picture::{GAUGE, Picture, STAGES, Scene};
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 
 use super::{CHAIN_STYLES, FAULT_STYLE};
-use crate::lessons::course::claim::Claim;
-use crate::lessons::course::picture::{GAUGE, Picture, STAGES, Scene};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 

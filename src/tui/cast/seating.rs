@@ -8,11 +8,11 @@
 //!
 //! A `Form` is a size of card. A `Stage` holds the cards to draw, and a `Seating` their places.
 
+use faultlab_course::lessons::course::picture::Scene;
 use ratatui::layout::{Constraint, Rect};
 
 use super::cards::{Cards, Form, is_node};
 use super::{Painter, is_seated_in_one_row};
-use crate::lessons::course::picture::Scene;
 use crate::tui::widgets::stage::{Card, Seat, Seating, Stage};
 
 /// The columns that a message needs between two cards, and the most that it gets.

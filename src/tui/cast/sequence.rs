@@ -6,12 +6,12 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_course::lessons::course::picture::{Row as Event, Scene};
+use faultlab_lab::trace_queries::exchanges::{self, EntryKind};
+use faultlab_sim::event_and_timer_text;
 use ratatui::layout::Rect;
 
 use super::{CHAIN_STYLES, Painter, width};
-use crate::lab::text::durations;
-use crate::lab::trace_queries::exchanges::{self, EntryKind};
-use crate::lessons::course::picture::{Row as Event, Scene};
 use crate::tui::views::{lifelines, message_chart};
 use crate::tui::widgets::sequence::order::Entry;
 use crate::tui::widgets::sequence::{
@@ -97,7 +97,7 @@ impl Diagram {
             let timeout = &events[source];
             let Some(silence) = timeout.silence else { continue };
 
-            let text = format!("{} silent", durations::format_duration(silence));
+            let text = format!("{} silent", event_and_timer_text::format_duration(silence));
             let shape = Shape::Note(Some('┊'), StyleRole::Title);
             let note = Row::new(timeout.at.0, timeout.from, shape, text);
             let fold = Row::new(timeout.at.0, timeout.from, Shape::Fold, String::new());

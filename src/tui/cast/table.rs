@@ -8,11 +8,11 @@
 //! n2  1      n2     crashed
 //! ```
 
+use faultlab_course::lessons::course::picture::{Actor, Scene, state_word};
+use faultlab_sim::ProcessState;
 use ratatui::layout::Rect;
 
 use super::{Painter, value_width, width};
-use crate::lessons::course::picture::{Actor, Scene, state_word};
-use crate::sim::ProcessState;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The room after each column.

@@ -9,19 +9,21 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use faultlab_course::lessons::course::format::{Member, path};
+use faultlab_course::lessons::course::picture::STAGES;
+use faultlab_course::lessons::course::player::Player;
+use faultlab_course::lessons::course::usage::Usage;
+use faultlab_course::lessons::course::{self, Lesson, markup};
+use faultlab_course::lessons::{LessonProgress, glossary};
+use faultlab_lab::Problem;
+use faultlab_lab::incidents::scenario_reference::unknown_name_error;
+use faultlab_lab::parse::source_map::Step as PathStep;
+use faultlab_lab::parse::source_map::Step::{Field, Item};
+use faultlab_lessons::{COURSE, LESSONS};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{LessonScreen, page};
-use crate::incidents::scenario_reference::unknown_name_error;
-use crate::lab::Problem;
-use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
-use crate::lessons::course::format::{Member, path};
-use crate::lessons::course::picture::STAGES;
-use crate::lessons::course::player::Player;
-use crate::lessons::course::usage::Usage;
-use crate::lessons::course::{self, Lesson, markup};
-use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary};
 use crate::tui::cast::motion;
 use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;

@@ -2,9 +2,9 @@
 //!
 //! A *beat* is one page of a lesson, and the *turn* records the learner's choices on it.
 
+use faultlab_course::lessons::course::format::{Beat, ChoiceTexts};
+
 use super::LessonScreen;
-use crate::lessons::course::format::Beat;
-use crate::lessons::course::format::ChoiceTexts;
 use crate::tui::page::choices::{Choice, Choices, Look};
 
 /// Decides how to draw the choice at `index`.

@@ -3,13 +3,14 @@
 //! Two keys leave the page: `Command::Open` (Enter) and `Command::Skip`. `exits` decides where each
 //! leads. The others open related material, such as an exercise or a real outage.
 
+use faultlab_course::lessons::short_path::Stop;
+use faultlab_course::lessons::{self, Practice};
+
 use super::LessonScreen;
 use super::keys::{back_offer, number_key_index};
-use crate::lessons::short_path::Stop;
-use crate::lessons::{self, Practice};
 use crate::tui::input::command::{CLASSES, Command};
 use crate::tui::screen_context::screen::{Offer, Request, Screen};
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 use crate::tui::screen_context::{Context, builtin_content};
 
 /// Where the learner can go from the last page.
@@ -31,10 +32,10 @@ struct Exits {
 
 /// Closes this lesson, and opens another lesson or an exercise.
 fn switch_to(name: &str) -> Vec<Request> {
-    vec![Request::Close, Request::Open(Start::Lesson(name.to_owned()))]
+    vec![Request::Close, Request::Open(StartScreen::Lesson(name.to_owned()))]
 }
 
-fn open_or_report_error(start: Result<Start, String>) -> Vec<Request> {
+fn open_or_report_error(start: Result<StartScreen, String>) -> Vec<Request> {
     vec![start.map_or_else(Request::Notify, Request::Open)]
 }
 

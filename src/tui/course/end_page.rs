@@ -4,19 +4,20 @@
 //! misses the pass mark is offered a *retry*: more questions, which give them another chance to
 //! pass.
 
+use faultlab_assets::MOMENTS;
+use faultlab_course::lessons;
+use faultlab_course::lessons::course::player::{MissedQuestion, Player};
+use faultlab_course::lessons::course::{Lesson, markup, retry};
+use faultlab_course::lessons::short_path::Stop;
+use faultlab_lab::incidents;
+use faultlab_lab::scenario::builtin;
+use faultlab_lessons::LESSONS;
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::LessonScreen;
 use super::page::{draw_footer, title};
-use crate::english;
-use crate::incidents;
-use crate::lab::scenario::builtin;
-use crate::lab::scenario::script::moments::MOMENTS;
-use crate::lessons::course::player::{MissedQuestion, Player};
-use crate::lessons::course::{Lesson, markup, retry};
-use crate::lessons::short_path::Stop;
-use crate::lessons::{self, LESSONS};
 use crate::tui::input::command::Command;
 use crate::tui::page::{self, ending};
 use crate::tui::screen_context::Context;

@@ -9,13 +9,13 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_course::lessons::course::format::Member;
+use faultlab_course::lessons::course::markup::{Phrase, Piece};
+use faultlab_course::lessons::course::picture::{Day as IncidentState, Picture};
+use faultlab_course::oncall::investigation::Dashboard;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lessons::course::format::Member;
-use crate::lessons::course::markup::{Phrase, Piece};
-use crate::lessons::course::picture::{Day as IncidentState, Picture};
-use crate::oncall::investigation::Dashboard;
 use crate::tui::boards::lesson_figures;
 use crate::tui::cast::{self, Motion, motion};
 use crate::tui::incident::{self, Map};

@@ -8,7 +8,7 @@
 //! the last page, and `retry` asks more questions after a failed lesson. `check` finds layout
 //! problems for a lesson's author.
 
-mod check;
+pub(crate) mod check;
 mod choices;
 mod end_keys;
 mod end_page;
@@ -26,12 +26,12 @@ use ratatui::layout::Rect;
 
 pub(crate) use check::{check, unknown_names};
 
-use crate::lessons::course::Lesson;
-use crate::lessons::course::format::ChoiceTexts;
-use crate::lessons::course::format::Member;
-use crate::lessons::course::player::Player;
-use crate::lessons::short_path::Stop;
-use crate::oncall::investigation::Dashboard;
+use faultlab_course::lessons::course::Lesson;
+use faultlab_course::lessons::course::format::{ChoiceTexts, Member};
+use faultlab_course::lessons::course::player::Player;
+use faultlab_course::lessons::short_path::Stop;
+use faultlab_course::oncall::investigation::Dashboard;
+
 use crate::tui::cast::motion::{self, FRAME_US, LEAD_US};
 use crate::tui::input::command::Command;
 use crate::tui::oncall::excerpt;

@@ -17,23 +17,22 @@
 //! A short page has no room for both the question and the reply. Once answered, its question moves
 //! up to the end of the introduction.
 
+use faultlab_course::lessons::course::format::{Beat, Place};
+use faultlab_course::lessons::course::markup::{BeatText, Phrase, Piece};
+use faultlab_course::lessons::course::picture::Picture;
+use faultlab_lessons::{COURSE, LESSONS};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::figure::{Figure, FigureReport, rows};
 use super::{LessonScreen, choices};
-use crate::lessons::course::format::{Beat, Place};
-use crate::lessons::course::markup::{BeatText, Phrase, Piece};
-use crate::lessons::course::picture::Picture;
-use crate::lessons::{COURSE, LESSONS};
 use crate::tui::page::{self, draw_last_rows, notice_rows};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::footer::Footer;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
-use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::{Spans, draw_rows};
+use crate::tui::widgets::spans::{self, Spans, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The height from which an answered question stays beneath the picture.

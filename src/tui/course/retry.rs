@@ -4,9 +4,10 @@
 //! with that many right answers in a row (the *streak*). Each question is a lesson of one page.
 //! While it is shown, it takes the place of `player`, and the real lesson waits in `failed_lesson`.
 
+use faultlab_course::lessons::course::player::{Player, StepCount};
+use faultlab_course::lessons::course::retry;
+
 use super::LessonScreen;
-use crate::lessons::course::player::{Player, StepCount};
-use crate::lessons::course::retry;
 
 impl LessonScreen {
     pub(super) const fn is_in_retry(&self) -> bool {

@@ -1,5 +1,9 @@
 //! Tests of what a learner sees in a lesson, and of the checks on it.
 
+use faultlab_assets::LESSON_TEMPLATE;
+use faultlab_course::lessons::course::markup::{BeatText, Phrase, Piece};
+use faultlab_course::lessons::course::player::Player;
+use faultlab_lessons::{COURSE, LESSONS};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Modifier;
@@ -7,17 +11,15 @@ use ratatui::style::Modifier;
 use super::check::text_in;
 use super::figure::{Figure, FigureReport};
 use super::{LEAD_US, LessonScreen, page};
-use crate::lessons::course::markup::{BeatText, Phrase, Piece};
-use crate::lessons::course::player::Player;
-use crate::lessons::{COURSE, LESSONS, START};
 use crate::tui::input::{Code, Event, Mouse};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::Theme;
-use crate::tui::{Options, Start, State, app};
+use crate::tui::{State, app};
 
 fn begin(name: &str) -> State {
-    State::new(Start::Lesson(name.into()), Options::default())
+    State::new(StartScreen::Lesson(name.into()), StartupOptions::default())
 }
 
 fn lesson(state: &State) -> &LessonScreen {
@@ -49,20 +51,21 @@ fn each_check_of_the_screen_can_fail() {
         let warnings = app::layout_warnings("mine.ron", text);
         warnings.iter().map(|it| it.message.to_string()).collect()
     };
-    assert_eq!(warnings(START), [""; 0]);
+    assert_eq!(warnings(LESSON_TEMPLATE), [""; 0]);
     for (old, new, error) in [
         ("(n1.role = leader)", "(n1.state)", "`n1.state`, which is not on the screen"),
         ("(n1.role = leader)", "('write Z')", "`'write Z'`, which is not on the screen"),
         ("\"c1\": \"client\"", "\"c1\": \"quorum\"", "the term \"quorum\" before"),
         ("\"client\"}", &format!("\"{}\"}}", "x".repeat(90)), "at 80x24, this does not fit"),
     ] {
-        assert!(START.contains(old), "{old}");
-        let found = warnings(&START.replacen(old, new, 1));
+        assert!(LESSON_TEMPLATE.contains(old), "{old}");
+        let found = warnings(&LESSON_TEMPLATE.replacen(old, new, 1));
         assert!(found.iter().any(|it| it.contains(error)), "{error}: {found:?}");
     }
     let cast = "Node(\"n1\", [Role]), Messages([\"write\"])";
     // A client with a result would name its messages itself.
-    let crowded = START.replacen("All([Role, Memory])", cast, 1).replacen("[Result]", "[]", 1);
+    let crowded =
+        LESSON_TEMPLATE.replacen("All([Role, Memory])", cast, 1).replacen("[Result]", "[]", 1);
     assert_eq!(warnings(&crowded), [""; 0]);
     let found = warnings(&crowded.replacen("\"client\"}", &format!("\"{}\"}}", "x".repeat(57)), 1));
     assert!(found.iter().any(|it| it.contains("no room for its label")), "{found:?}");

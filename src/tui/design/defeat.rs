@@ -5,22 +5,22 @@
 //! of the run. Figures measured for the learner's own choices replace the errors, such as "The
 //! faults leave 1 of 2 nodes, and the protocol needs 2."
 
+use faultlab_analysis::causes::Stage;
+use faultlab_course::design::Attack;
+use faultlab_course::design::evaluation::{Breach, Evaluation};
+use faultlab_course::design::postmortem::Postmortem;
+use faultlab_course::design::symptoms::Measurement;
+use faultlab_lab::Session;
+use faultlab_lab::assessment::Assessment;
+use faultlab_lab::service_levels::{Indicator, ObjectiveResult};
+use faultlab_lab::text::durations::instant;
+use faultlab_lab::text::service_levels;
+use faultlab_protocols::oracles::display_names;
+use faultlab_protocols::oracles::finding::format_exact;
+use faultlab_sim::{Instant, ProcessState, Span};
+use faultlab_support::english;
 use itertools::Itertools;
 
-use crate::causes::Stage;
-use crate::design::Attack;
-use crate::design::evaluation::{Breach, Evaluation};
-use crate::design::postmortem::Postmortem;
-use crate::design::symptoms::Measurement;
-use crate::english;
-use crate::lab::Session;
-use crate::lab::assessment::Assessment;
-use crate::lab::service_levels::{Indicator, ObjectiveResult};
-use crate::lab::text::durations::instant;
-use crate::lab::text::service_levels;
-use crate::oracles::display_names;
-use crate::oracles::finding::format_exact;
-use crate::sim::{Instant, ProcessState, Span};
 use crate::tui::oncall::text::latency;
 
 /// The number of bars per second in the chart of a defeat.

@@ -10,8 +10,9 @@
 //!   cost        █··········· 2 of a budget of 25
 //! ```
 
+use faultlab_course::design::Brief;
+
 use super::{Challenge, text};
-use crate::design::Brief;
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;

@@ -7,13 +7,14 @@
 //! `perform_in_list`, or to `perform_in_brief`, then `Challenge::perform`, then `perform_in_form`.
 //! An *offer* is a command that the screen lists as available, with its label and description.
 
+use faultlab_course::design::attempt::Attempt;
+use faultlab_course::oncall::Class;
+
 use super::{Challenge, Designer, Page, pages};
-use crate::design::attempt::Attempt;
-use crate::oncall::Class;
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, Scope, UP_DOWN};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
 /// The command that switches between the form and the results, if they are not side by side.
@@ -92,7 +93,7 @@ impl Designer {
         let session = Box::new(session.clone());
         let back = context.hints().name(Command::Back);
         let notice = format!("The run at the moment of the defeat. {back} returns to your design.");
-        Some(vec![Request::Open(Start::Replay { session, name }), Request::Notify(notice)])
+        Some(vec![Request::Open(StartScreen::Replay { session, name }), Request::Notify(notice)])
     }
 }
 

@@ -1,7 +1,7 @@
 //! The design screen: a list of *briefs*, each of which describes a system to design.
 //!
 //! For a brief, the learner first says which failure classes it implies. They then choose a design
-//! in a form, and test it against the brief's *attacks*, which are sets of faults. `crate::design`
+//! in a form, and test it against the brief's *attacks*, which are sets of faults. `faultlab_course::design`
 //! does the simulation.
 
 mod defeat;
@@ -13,6 +13,11 @@ mod results;
 mod tests;
 pub(crate) mod text;
 
+use faultlab_course::design::attempt::Attempt;
+use faultlab_course::design::{self, Brief, Design, records};
+use faultlab_course::lessons::LessonProgress;
+use faultlab_course::oncall::Class;
+use faultlab_lab::Session;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -23,11 +28,6 @@ use super::screen_context::Context;
 use super::screen_context::frame::Frame;
 use super::screen_context::screen::{Request, Screen};
 use super::views::view_inputs::Drawn;
-use crate::design::attempt::Attempt;
-use crate::design::{self, Brief, Design, records};
-use crate::lab::Session;
-use crate::lessons::LessonProgress;
-use crate::oncall::Class;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Page {

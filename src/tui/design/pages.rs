@@ -14,11 +14,12 @@
 //!
 //! A narrow screen shows either the form or the results.
 
+use faultlab_course::design::{Brief, records};
+use faultlab_course::oncall::Class;
+use faultlab_support::english;
+
 use super::text::{self, Verdict};
 use super::{Challenge, Designer, Page, form, keys, results};
-use crate::design::{Brief, records};
-use crate::english;
-use crate::oncall::Class;
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, UP_DOWN};
 use crate::tui::screen_context::frame::{Frame, Labelled};
 use crate::tui::widgets::styled_row::{Row, padded};

@@ -1,13 +1,13 @@
 //! Draws the results of testing a design: the outcome of each attack (a set of faults), and then
 //! either the run that defeats the design or what each of its choices achieved.
 
+use faultlab_course::design::evaluation::{Progress, SEEDS};
+use faultlab_lab::text::typography::bar_cell;
 use unicode_width::UnicodeWidthStr;
 
 use super::Challenge;
 use super::defeat::{BINS_PER_SECOND, Defeat, Zone};
 use super::text::{self, Report};
-use crate::design::evaluation::{Progress, SEEDS};
-use crate::lab::text::typography::bar_cell;
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};

@@ -1,29 +1,30 @@
 //! Works through briefs with the keyboard, and reads the screen.
 
+use faultlab_analysis::experiments::harness::trials::parallel_map;
+use faultlab_course::design::attempt::Attempt;
+use faultlab_course::design::evaluation::{Breach, Evaluation};
+use faultlab_course::design::examination::Examination;
+use faultlab_course::design::postmortem::Loss;
+use faultlab_course::design::testing::{designs, solution};
+use faultlab_course::design::{self, Brief, Design, records};
+use faultlab_lab::Session;
+use faultlab_lab::text::service_levels;
+use faultlab_support::share;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
 use super::text::Report;
-use crate::design::attempt::Attempt;
-use crate::design::evaluation::{Breach, Evaluation};
-use crate::design::examination::Examination;
-use crate::design::postmortem::Loss;
-use crate::design::tests::{designs, solution};
-use crate::design::{self, Brief, Design, records};
-use crate::experiments::harness::trials::parallel_map;
-use crate::lab::Session;
-use crate::lab::text::service_levels;
-use crate::share::share;
+use crate::tui::State;
 use crate::tui::app::controllers::design as controller;
-use crate::tui::app::draw;
+use crate::tui::app::{self, draw};
 use crate::tui::input::{Code, Event};
 use crate::tui::screen_context::screen::Screen;
-use crate::tui::{Options, Start, State, app};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 
 const SMALL: (u16, u16) = (80, 24);
 
 fn opened(name: &str, size: (u16, u16)) -> State {
-    let mut state = State::new(Start::Home, Options::default());
+    let mut state = State::new(StartScreen::Home, StartupOptions::default());
     app::input(&mut state, Event::Resize(size.0, size.1));
     controller::open_link(&mut state, &format!("design-{name}")).expect("a link").expect("a brief");
     state
@@ -100,12 +101,13 @@ fn the_run_that_opens_shows_the_defeat() {
             Breach::Unsafe(finding) => finding.property,
             Breach::Unexpected(property) => property,
             Breach::Slo(missed) => {
-                session.advance_to(crate::sim::Instant(session.scenario().until.0), u64::MAX);
+                session.advance_to(faultlab_sim::Instant(session.scenario().until.0), u64::MAX);
                 assert!(session.objectives().contains(missed), "{}", brief.name);
                 continue;
             }
         };
-        let is_seen = |it: &crate::oracles::Verdict| it.property == property && it.at.is_some();
+        let is_seen =
+            |it: &faultlab_protocols::oracles::Verdict| it.property == property && it.at.is_some();
         assert!(session.verdicts().iter().any(is_seen), "{}", brief.name);
     }
 }

@@ -4,16 +4,16 @@
 //! If the design survives them, each of the learner's choices gets a *credit*: a line that says
 //! what it achieved.
 
+use faultlab_course::design::attempt::Attempt;
+use faultlab_course::design::credits::{Credit, Credits, FIRST_VALUE, FailingValue};
+use faultlab_course::design::evaluation::{Breach, Evaluation};
+use faultlab_course::design::{self, Attack, Brief, Design};
+use faultlab_course::lessons::glossary;
+use faultlab_course::oncall::Class;
+use faultlab_support::english;
 use itertools::Itertools;
 
 use super::defeat::{Defeat, blame};
-use crate::design::attempt::Attempt;
-use crate::design::credits::{Credit, Credits, FIRST_VALUE, FailingValue};
-use crate::design::evaluation::{Breach, Evaluation};
-use crate::design::{self, Attack, Brief, Design};
-use crate::english;
-use crate::lessons::glossary;
-use crate::oncall::Class;
 use crate::tui::widgets::theme::StyleRole;
 
 pub(super) const INTRODUCTION: &str = "Each brief describes an environment. Say which failure \

@@ -6,10 +6,11 @@
 //! A *probe* is an experiment that the learner may run before answering. The text passes through
 //! `Theme::substitute_names`, which replaces node IDs such as `n7` with names such as `db`.
 
+use faultlab_course::lessons::page_content::{Block, OptionState, Reply, WHY, sureness};
+use faultlab_lab::text::durations::instant;
+
 use super::{markdown, run_timelines};
-use crate::lessons::page_content::{Block, OptionState, Reply, WHY, sureness};
 use crate::tui::page::choices::{Choice, Choices, Look};
-use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::spans::{self, Spans, reflow};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 

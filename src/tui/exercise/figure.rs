@@ -1,9 +1,9 @@
 //! Chooses and draws the figure of an exercise's step: a reference diagram, or a view of the run.
 
+use faultlab_course::lessons::format::diagrams_and_metrics::Picture;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::tui::boards::{lesson_figures, taxonomy};
 use crate::tui::incident;
 use crate::tui::lab::exercise_controller::ExerciseController;

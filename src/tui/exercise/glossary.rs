@@ -1,13 +1,13 @@
 //! The glossary overlay in an exercise: the terms of the current step, or a search over all terms.
 
+use faultlab_course::lessons::Page;
+use faultlab_course::lessons::glossary::{self, Term};
+use faultlab_course::lessons::page_content::Block;
 use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use tui_input::Input;
 
-use crate::lessons::glossary::Term;
-use crate::lessons::page_content::Block;
-use crate::lessons::{Page, glossary};
 use crate::tui::input::{Code, Key, type_into};
 use crate::tui::widgets::drawing::draw_centred_box;
 use crate::tui::widgets::paragraphs::{Prose, split_bottom, split_top};

@@ -12,4 +12,4 @@ pub(crate) mod screen;
 mod step_text;
 mod task;
 
-pub use glossary::GlossaryOverlay;
+pub(crate) use glossary::GlossaryOverlay;

@@ -3,14 +3,13 @@
 //!
 //! A `Lane` is one run's row: its name, a line such as `●·····►`, and a description of the event.
 
+use faultlab_course::lessons::page_content::{Lane, NONE_SO_FAR};
+use faultlab_lab::text::durations::instant;
+use faultlab_sim::Instant;
 use unicode_width::UnicodeWidthStr;
 
-use crate::lessons::page_content::{Lane, NONE_SO_FAR};
-use crate::sim::Instant;
-use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::Spans;
+use crate::tui::widgets::spans::{self, Spans};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Width of a timeline, in columns.

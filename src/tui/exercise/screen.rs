@@ -7,14 +7,14 @@
 //! `ExerciseController` holds the current page, and `Lab` the simulated run that the figure shows.
 //! `step_text` lays out the text, and `figure` chooses and draws the figure.
 
+use faultlab_course::lessons::Input;
+use faultlab_course::lessons::course::player::StepCount;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::blocks::{OpenChoices, Sheet, Style};
 use super::step_text::StepText;
 use super::{figure, task};
-use crate::lessons::Input;
-use crate::lessons::course::player::StepCount;
 use crate::tui::input::command::{Command, LEFT_RIGHT, PAGES};
 use crate::tui::lab::Lab;
 use crate::tui::lab::exercise_controller::{ExerciseController, command_for};

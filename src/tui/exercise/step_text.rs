@@ -1,9 +1,9 @@
 //! Lays out the text of an exercise's step in two parts, one above its figure and one beneath it.
 
+use faultlab_course::lessons::page_content::{Block, OptionState};
 use ratatui::layout::Rect;
 
 use super::blocks::{Sheet, Style};
-use crate::lessons::page_content::{Block, OptionState};
 use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::page;
 use crate::tui::screen_context::Context;

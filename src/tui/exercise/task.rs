@@ -7,15 +7,15 @@
 //! one try at the task. Its `Phase` goes from `Choosing` the first fault to `Playing`, and ends as
 //! `Reached`, `Missed`, or `Unfinished` if another fault is allowed.
 
+use faultlab_course::lessons::Input;
+use faultlab_course::lessons::format::diagrams_and_metrics::Picture;
+use faultlab_course::lessons::page_content::{Block, Reply};
+use faultlab_protocols::faults::FaultSpec;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
 use super::markdown;
 use super::screen::StepHints;
-use crate::faults::FaultSpec;
-use crate::lessons::Input;
-use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::lessons::page_content::{Block, Reply};
 use crate::tui::input::command::{Command, LEFT_RIGHT};
 use crate::tui::input::fault_keys;
 use crate::tui::lab::attempt::{Attempt, Phase};

@@ -4,6 +4,6 @@
 pub(crate) mod animation;
 #[cfg(feature = "terminal")]
 pub(crate) mod asciicast;
-pub mod html;
+pub(crate) mod html;
 pub mod svg;
 mod svg_glyphs;

@@ -9,13 +9,14 @@
 //! lessons (41)   questions (41, if wide)   details (36 to 64)
 //! ```
 
+use faultlab_course::lessons;
+use faultlab_lessons::{COURSE as LESSON_COUNT, EXAM, LESSONS};
 use ratatui::layout::Rect;
 
 use super::entries::{Entry, Page, SHORT_PATH_INSTRUCTION, Target};
 use super::list::{Line, draw_lines, name_span};
 use super::on_page;
-use crate::lessons::{self, COURSE as LESSON_COUNT, EXAM, LESSONS};
-use crate::tui::screen_context::builtin_content::LessonStatus;
+use crate::tui::screen_context::startup_options::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};

@@ -7,22 +7,19 @@
 //! A *brief* is an exercise in which the user designs a system, and a *case* is one in which the
 //! user is on call and diagnoses a failure.
 
+use faultlab_analysis::narration::lab_experiments::ProtocolExperiments;
+use faultlab_assets::{MOMENTS, TALKS};
+use faultlab_course::design;
+use faultlab_course::lessons::{self, TASKS, glossary, short_path};
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::scenario::builtin;
+use faultlab_lessons::{COURSE as LESSON_COUNT, EXAM, GUIDED_CASE, LESSONS};
+use faultlab_support::english;
+
 use super::{Choice, all_choices, file_stem};
-use crate::english;
-use crate::incidents;
-use crate::lab::parse::name_lookup;
-use crate::lab::scenario::builtin;
-use crate::lab::scenario::script::moments::MOMENTS;
-use crate::lessons::{
-    COURSE as LESSON_COUNT, EXAM, GUIDED_CASE, LESSONS, TASKS, glossary, short_path,
-};
-use crate::narration::lab_experiments::ProtocolExperiments;
-use crate::talks::TALKS;
 use crate::tui::input::command::Command;
-use crate::tui::screen_context::builtin_content::LessonStatus;
-use crate::tui::screen_context::startup_options::{EntryKind, FIRST_RUN, HomeEntry};
+use crate::tui::screen_context::startup_options::{EntryKind, FIRST_RUN, HomeEntry, LessonStatus};
 use crate::tui::screen_context::{Context, builtin_content};
-use crate::{design, lessons};
 
 /// The number of entries on the top page: Resume, and the six that are always shown.
 pub(super) const TOP_ENTRIES: usize = 7;
@@ -134,7 +131,7 @@ pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
 /// Lists the entries of the top page.
 pub(super) fn top<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
     let list = |page, name, about: &str| Entry::new(Page::Top, Target::Page(page), name, about);
-    let outages = format!("Facebook 2021, and {} more", incidents::INCIDENTS.len() - 1);
+    let outages = format!("Facebook 2021, and {} more", faultlab_assets::INCIDENTS.len() - 1);
     vec![
         resume_entry(context),
         Entry::new(Page::Top, Target::Choice(Choice::FirstRun), "Lab", "a live cluster to break"),
@@ -220,7 +217,7 @@ fn lesson_title(index: usize) -> Option<&'static str> {
 }
 
 fn outages<'a>() -> impl Iterator<Item = Entry<'a>> {
-    incidents::INCIDENTS.iter().filter_map(|(name, source)| {
+    faultlab_assets::INCIDENTS.iter().filter_map(|(name, source)| {
         let title = builtin_content::incident_title(name);
         let summary = builtin::field(source, "summary")?;
         Some(Entry::new(Page::Outages, Target::Incident(name), &title, summary))

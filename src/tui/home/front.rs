@@ -20,7 +20,7 @@ use super::list::name_span;
 use super::showcase::Showcase;
 use crate::tui::input::command::Command;
 use crate::tui::screen_context::Context;
-use crate::tui::screen_context::builtin_content::LessonStatus;
+use crate::tui::screen_context::startup_options::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;

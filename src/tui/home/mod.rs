@@ -12,21 +12,21 @@ mod front;
 mod list;
 pub(super) mod places;
 pub(super) mod showcase;
-pub mod user_lessons;
+pub(crate) mod user_lessons;
 
 use std::path::Path;
 
+use faultlab_lessons::EXAM;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Rect};
 
 use self::entries::{Entry, Page, TOP_ENTRIES, Target, entries};
 use self::showcase::Showcase;
 use super::screen_context::startup_options::HomeEntry;
-use crate::lessons::EXAM;
 use crate::tui::input::command::{Command, LEFT_RIGHT, UP_DOWN};
 use crate::tui::screen_context::Context;
-use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::screen_context::screen::Offer;
+use crate::tui::screen_context::startup_options::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};

@@ -1,10 +1,10 @@
 //! The cluster on the home screen: a real run of three Raft nodes.
 
+use faultlab_lab::{Names, Session, read_scenario};
+use faultlab_sim::Span;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lab::{Names, Session, read_scenario};
-use crate::sim::Span;
 use crate::tui::lab::Lab;
 use crate::tui::overview::cluster;
 use crate::tui::overview::summary::RunSummary;

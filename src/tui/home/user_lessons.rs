@@ -3,8 +3,9 @@
 //! If a file becomes invalid or unreadable, its last valid version stays loaded and the error is
 //! shown.
 
-use crate::lab::Report;
-use crate::lessons::{LessonFile, read_lesson};
+use faultlab_course::lessons::{LessonFile, read_lesson};
+use faultlab_lab::Report;
+
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry, UserLessonFile};
 
 /// A lesson loaded from one of the user's files.

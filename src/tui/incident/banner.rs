@@ -16,14 +16,13 @@
 //! A *what-if* is a run with changes. Its indicators are listed beside those of the *baseline*, the
 //! unchanged run, so it never uses layout 1.
 
+use faultlab_lab::incidents::{Incident, IncidentRun, Indicator};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{Baseline, View, skip_rows, tone_style};
-use crate::incidents::{Incident, IncidentRun, Indicator};
-use crate::tui::widgets::big_text;
-use crate::tui::widgets::big_text::Size;
+use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::{self, Row, clip, padded};

@@ -7,12 +7,12 @@
 //! ► ╰ Engineers' tools are down too      correlated     error
 //! ```
 
+use faultlab_lab::incidents::{Branch, BranchKind, IncidentRun, Role};
+use faultlab_support::english;
 use unicode_width::UnicodeWidthStr;
 
 use super::failure_cascade::role_style;
 use super::screen_layout::section_heading;
-use crate::english;
-use crate::incidents::{Branch, BranchKind, IncidentRun, Role};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::{StyleRole, Theme};

@@ -17,13 +17,13 @@
 
 use std::ops::Range;
 
+use faultlab_lab::incidents::{IncidentRun, Indicator, Test, Tone};
+use faultlab_lab::text::typography::bar;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading, skip_rows, step_samples, take_rows};
-use crate::incidents::{IncidentRun, Indicator, Test, Tone};
-use crate::lab::text::typography::bar;
 use crate::tui::widgets::styled_row::{Row, glyph};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 

@@ -1,12 +1,12 @@
 //! What an incident's story ends with: the whole cascade, and the conclusions that its file states.
 
+use faultlab_lab::incidents::{Incident, IncidentRun};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::{Clear, Widget};
 
 use super::cascade_tree::{CascadeTree, Margin};
 use super::screen_layout::section_heading;
-use crate::incidents::{Incident, IncidentRun};
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};

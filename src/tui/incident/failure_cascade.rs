@@ -5,12 +5,12 @@
 //! calls an event a `Step`. If the run on screen is a what-if (a run with changes), the last column
 //! has the event's time in the unchanged baseline instead.
 
+use faultlab_course::lessons::tutor::incident_steps::Visibility;
+use faultlab_lab::incidents::{IncidentRun, Occurrence, Role, Step};
 use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading};
 use super::user_faults::UserFault;
-use crate::incidents::{IncidentRun, Occurrence, Role, Step};
-use crate::lessons::tutor::incident_steps::Visibility;
 use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};

@@ -9,13 +9,13 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::Names;
+use faultlab_lab::session::service_samples::PERIOD;
+use faultlab_sim::{Instant, Span};
+
 use super::screen_layout::{View, shown_player};
 use super::text_pages;
-use crate::lab::Names;
-use crate::lab::session::service_samples::PERIOD;
-use crate::sim::{Instant, Span};
-use crate::tui::input::command::Arrow;
-use crate::tui::input::command::Command;
+use crate::tui::input::command::{Arrow, Command};
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page, SeekTarget, WhatIfMenu};
 use crate::tui::views::view_inputs::Selection;

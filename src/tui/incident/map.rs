@@ -12,13 +12,13 @@
 //! which it ends, whether it succeeds, and the text to show. One animation is a *trip*: the lookup,
 //! if there is one, goes there and back, and then the request does.
 
+use faultlab_lab::incidents::{Fate as Outcome, IncidentRun, TRIP_US};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::skip_rows;
 use super::system_diagram::{Highlight, SystemDiagram};
-use crate::incidents::{Fate as Outcome, IncidentRun, TRIP_US};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::theme::{StyleRole, Theme};

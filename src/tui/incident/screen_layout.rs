@@ -22,14 +22,14 @@ use ratatui::layout::{Margin, Rect};
 use super::banner::{self, Banner};
 #[cfg(feature = "terminal")]
 use super::map::Map;
+use faultlab_course::lessons::tutor::incident_steps::Visibility;
+use faultlab_lab::Session;
+use faultlab_lab::incidents::{Incident, IncidentRun, Occurrence, Tone};
+
 use super::system_diagram::SystemDiagram;
 use super::user_faults::{self, UserFault};
 use super::{chart, failure_cascade, story_page, text_pages};
-use crate::incidents::{Incident, IncidentRun, Occurrence, Tone};
-use crate::lab::Session;
-use crate::lessons::tutor::incident_steps::Visibility;
-use crate::tui::input::command::Command;
-use crate::tui::input::command::{PAGES, UP_DOWN};
+use crate::tui::input::command::{Command, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 use crate::tui::overview::Controls;

@@ -7,6 +7,7 @@
 //! A `Step` is an event of the outage, and a `Line` identifies a sentence. The run on screen is
 //! either the unchanged *baseline*, or a *what-if* with changes.
 
+use faultlab_lab::incidents::{IncidentRun, Line, Step};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
 
@@ -18,7 +19,6 @@ use super::map::Map;
 use super::screen_layout::{View, skip_rows, take_rows};
 use super::system_diagram::Highlight;
 use super::{chart, conclusions, text_pages};
-use crate::incidents::{IncidentRun, Line, Step};
 use crate::tui::lab::incident_player::Page;
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;

@@ -17,6 +17,7 @@
 //! is a list of `Case`s, of which the first whose condition holds is shown. Its `Tone` is its
 //! severity.
 
+use faultlab_lab::incidents::{Case, Element, IncidentRun, Tone};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use ratatui::style::Modifier;
@@ -26,7 +27,6 @@ use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, tone_style};
 use super::user_faults::UserFault;
-use crate::incidents::{Case, Element, IncidentRun, Tone};
 use crate::tui::widgets::cells;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 use crate::tui::widgets::spans::draw_rows;

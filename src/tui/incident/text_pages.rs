@@ -4,13 +4,13 @@
 //! A *what-if* reruns the outage with a change. The *baseline* is the unchanged run. `rows` lays
 //! out the open page, and each `add_*` function appends a page or a section to a `PageBuilder`.
 
+use faultlab_lab::incidents::{Class, Incident, IncidentRun, Occurrence, Step};
+use faultlab_support::english;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::failure_cascade::{details, role_style};
 use super::screen_layout::{View, section_heading};
-use crate::english;
-use crate::incidents::{Class, Incident, IncidentRun, Occurrence, Step};
 use crate::tui::lab::incident_player::{IncidentPlayer, Page, WhatIfMenu};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, clip, first_fit, padded};

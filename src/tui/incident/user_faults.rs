@@ -1,9 +1,10 @@
 //! The faults that the user injects during a replay, about which the incident file knows nothing.
 
-use crate::lab::session::service_samples::PERIOD;
-use crate::lab::text::fault_descriptions;
-use crate::lab::{FaultStatus, Names, Origin};
-use crate::sim::Address;
+use faultlab_lab::session::service_samples::PERIOD;
+use faultlab_lab::text::fault_descriptions;
+use faultlab_lab::{FaultStatus, Names, Origin};
+use faultlab_sim::Address;
+
 use crate::tui::lab::Lab;
 
 pub(super) struct UserFault {
@@ -29,7 +30,7 @@ pub(super) fn list(lab: &Lab) -> Vec<UserFault> {
         let targets = session.targets_of(fault.id).unwrap_or_default();
         user_faults.push(UserFault {
             sample: (fault.at.0 / PERIOD.0) as usize,
-            class: crate::faults::class(&fault.spec).title(),
+            class: faultlab_protocols::faults::class(&fault.spec).title(),
             effect: names.substitute_names(&fault_descriptions::describe_effect(session, fault)),
             services: targets.iter().filter_map(|&target| service_name(&names, target)).collect(),
             is_healed: *status == FaultStatus::Healed,

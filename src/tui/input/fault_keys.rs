@@ -3,11 +3,11 @@
 //! Each *failure class*, such as a crash or a partition, has a digit key. Its *variants* are the
 //! particular faults, each with a letter key in the menu that the digit opens.
 
-use crate::faults::classes::byzantine::BYZANTINE;
-use crate::faults::classes::partition::{PARTITION, SPLIT};
-use crate::faults::classes::service_variants::FOR_SERVICES;
-use crate::faults::{Class, FAULTS, Variant};
-use crate::lab::Scenario;
+use faultlab_lab::Scenario;
+use faultlab_protocols::faults::classes::byzantine::BYZANTINE;
+use faultlab_protocols::faults::classes::partition::{PARTITION, SPLIT};
+use faultlab_protocols::faults::classes::service_variants::FOR_SERVICES;
+use faultlab_protocols::faults::{Class, FAULTS, Variant};
 
 /// Returns the fault classes bound to a digit. Most digits have one class, but two related classes
 /// may share a digit.

@@ -32,11 +32,11 @@ pub(crate) mod restore_terminal;
 mod unix;
 
 pub use event::{Code, Event, Key, Modifiers, Mouse};
-pub use line_editor::type_into;
+pub(crate) use line_editor::type_into;
 #[cfg(all(feature = "terminal", not(unix)))]
-pub use non_unix::Input;
+pub(crate) use non_unix::Input;
 #[cfg(all(feature = "terminal", unix))]
-pub use unix::Input;
+pub(crate) use unix::Input;
 
 /// Maximum number of events read at once: far more than a user can type, and equal to the number of
 /// input bytes that the OS buffers.

@@ -4,11 +4,12 @@
 //! the run without its faults. The result is a `Chain` from fault to failure, and a *brief*, which
 //! is that chain in a few sentences. A `RemedySearch` then looks for a change that prevents it.
 
+use faultlab_analysis::causes::{CauseAnalysis, Chain};
+use faultlab_protocols::oracles::{Finding, Severity};
+
 use super::Lab;
 use super::explained::Explained;
 use super::remedy_search::RemedySearch;
-use crate::causes::{CauseAnalysis, Chain};
-use crate::oracles::{Finding, Severity};
 
 /// Number of steps that cause analysis simulates between checks of the frame deadline.
 const ANALYSIS_SLICE: u64 = 2_048;

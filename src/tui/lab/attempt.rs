@@ -10,14 +10,15 @@
 //!
 //! All real times are in microseconds.
 
+use faultlab_analysis::narration::walkthrough::VERDICT_PERIOD;
+use faultlab_course::lessons::Predicate;
+use faultlab_course::lessons::course::picture::Picture;
+use faultlab_course::lessons::tutor::lookahead::{Lookahead, Outlook};
+use faultlab_lab::Seek;
+use faultlab_sim::{Instant, Span};
+
 use super::clock::{STEPS_PER_SLICE, Stride};
 use super::{Lab, Pacing, course_task};
-use crate::lab::Seek;
-use crate::lessons::Predicate;
-use crate::lessons::course::picture::Picture;
-use crate::lessons::tutor::lookahead::{Lookahead, Outlook};
-use crate::narration::walkthrough::VERDICT_PERIOD;
-use crate::sim::{Instant, Span};
 use crate::tui::cast::motion;
 use crate::tui::overview::focus::Narration;
 

@@ -7,22 +7,23 @@
 //! Your fault (...) has done no harm. Not the goal: n1 is still running. <first hint>
 //! ```
 
+use faultlab_analysis::narration::walkthrough::{Containment, wording};
+use faultlab_course::lessons::conditions::predicate::{ProcessStateName, StageName};
+use faultlab_course::lessons::format::Task;
+use faultlab_course::lessons::page_content::{Block, Offer, Reply};
+use faultlab_course::lessons::{Input, Predicate};
+use faultlab_lab::Session;
+use faultlab_lab::assessment::Assessment;
+use faultlab_protocols::faults;
+use faultlab_protocols::oracles::display_names;
+use faultlab_protocols::oracles::errors::atomic_commit::in_doubt;
+use faultlab_protocols::oracles::errors::integrity;
+use faultlab_protocols::oracles::failures::{available, windowed_slos};
+use faultlab_protocols::oracles::progress::consensus_progress;
+
 use super::Lab;
 use super::attempt::{Attempt, Phase};
 use super::exercise_controller::ExerciseController;
-use crate::faults;
-use crate::lab::Session;
-use crate::lab::assessment::Assessment;
-use crate::lessons::conditions::predicate::{ProcessStateName, StageName};
-use crate::lessons::format::Task;
-use crate::lessons::page_content::{Block, Offer, Reply};
-use crate::lessons::{Input, Predicate};
-use crate::narration::walkthrough::{Containment, wording};
-use crate::oracles::display_names;
-use crate::oracles::errors::atomic_commit::in_doubt;
-use crate::oracles::errors::integrity;
-use crate::oracles::failures::{available, windowed_slos};
-use crate::oracles::progress::consensus_progress;
 use crate::tui::widgets::assessment_text;
 
 /// Why commands are refused while an attempt plays.

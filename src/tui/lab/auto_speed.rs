@@ -4,10 +4,11 @@
 //! both. Unless the user has set the speed, playback slows down around faults, elections and safety
 //! violations, and speeds up while a leaderless cluster sends no messages.
 
+use faultlab_lab::{Kind, Milestone, MilestoneEvent};
+use faultlab_protocols::oracles::Severity;
+use faultlab_sim::{Instant, Role, Span, WorldSnapshot};
+
 use super::Lab;
-use crate::lab::{Kind, Milestone, MilestoneEvent};
-use crate::oracles::Severity;
-use crate::sim::{Instant, Role, Span, WorldSnapshot};
 use crate::tui::widgets::event_glyphs;
 
 /// The recommended playback speed.
@@ -119,9 +120,10 @@ impl Lab {
 
 #[cfg(test)]
 mod tests {
+    use faultlab_lab::Session;
+    use faultlab_protocols::faults::classes::crash_stop;
+
     use super::*;
-    use crate::faults::classes::crash_stop;
-    use crate::lab::Session;
     use crate::tui::screen_context::startup_options::first_run;
 
     #[test]

@@ -1,8 +1,8 @@
 //! Builds the controls that the overview shows: the fault target, key hints and playback speed.
 
-use crate::faults::Target;
-use crate::tui::input::command::Command;
-use crate::tui::input::command::LEFT_RIGHT;
+use faultlab_protocols::faults::Target;
+
+use crate::tui::input::command::{Command, LEFT_RIGHT};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::overview::footer::next_step_hint;
 use crate::tui::overview::{Controls, Picture};

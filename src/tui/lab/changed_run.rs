@@ -3,16 +3,17 @@
 //! A copy is either shown beside the open run as a comparison, or replaces it as a new `Lab`, which
 //! keeps the earlier run for Esc to return to.
 
+use faultlab_analysis::causes::RunVariant;
+use faultlab_lab::scenario::overrides::{self, OverrideError};
+use faultlab_lab::session::same_targets::for_rerun;
+use faultlab_lab::session::scenario_variant::retitled;
+use faultlab_lab::what_if::dial::Dial;
+use faultlab_lab::what_if::settings::{Settings, outage_time};
+use faultlab_lab::{Change, Fault, Scenario, Session};
+use faultlab_sim::{Instant, Span};
+
 use super::Lab;
 use super::incident_player::SeekTarget;
-use crate::causes::RunVariant;
-use crate::lab::scenario::overrides::{self, OverrideError};
-use crate::lab::session::same_targets::for_rerun;
-use crate::lab::session::scenario_variant::retitled;
-use crate::lab::what_if::dial::Dial;
-use crate::lab::what_if::settings::{Settings, outage_time};
-use crate::lab::{Change, Fault, Scenario, Session};
-use crate::sim::{Instant, Span};
 
 /// How long before its fault the run with a fix begins to play.
 const LEAD_BEFORE_CAUSE: Span = Span::millis(20);

@@ -3,6 +3,12 @@
 //!
 //! Runs that are shown side by side each get a `Lane`. In a lesson's figure, each gets a `Panel`.
 
+use faultlab_course::lessons::format::diagrams_and_metrics::Picture;
+use faultlab_lab::{Fault, FaultStatus, Session};
+use faultlab_protocols::oracles::Finding;
+use faultlab_protocols::oracles::client_harm::Period;
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{Address, Instant, Span, WorldSnapshot};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -10,19 +16,12 @@ use unicode_width::UnicodeWidthStr;
 use super::comparison_run::ComparisonView;
 use super::exercise_controller::ExerciseController;
 use super::{Lab, TalkRuns};
-use crate::lab::{Fault, FaultStatus, Session};
-use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::narration::shots::Topic;
-use crate::oracles::Finding;
-use crate::oracles::client_harm::Period;
-use crate::sim::{Address, Instant, Span, WorldSnapshot};
-use crate::tui::overview;
 use crate::tui::overview::contrast::{Contrast, Runs};
 use crate::tui::overview::exercise_figure::{Figure, Panel};
-use crate::tui::overview::side_by_side::Lane;
+use crate::tui::overview::side_by_side::{self, Lane};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::talk_slides::caption::Card;
-use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
+use crate::tui::overview::{self, Controls, observer_view, talk_slides};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, ViewOptions};
 use crate::tui::widgets::key_row::KeySpot;
 

@@ -1,8 +1,9 @@
 //! Plays one tick. Picks the `ClockOwner`, asks it how far to go (a `Stride`), and simulates that
 //! far.
 
+use faultlab_sim::Instant;
+
 use super::{Lab, auto_speed};
-use crate::sim::Instant;
 use crate::tui::overview::side_by_side::CATCH_UP_LAG;
 
 /// Number of simulation steps that playback runs between checks of the frame deadline.

@@ -7,18 +7,19 @@
 //!   `comparison_result` contrasts their outcomes.
 //! - Otherwise, both runs just play side by side.
 
+use faultlab_analysis::causes::RunVariant;
+use faultlab_analysis::narration::lab_experiments::Comparison;
+use faultlab_analysis::narration::subject::Subject;
+use faultlab_analysis::narration::walkthrough::VERDICT_PERIOD;
+use faultlab_lab::assessment::Assessment;
+use faultlab_lab::scenario::overrides;
+use faultlab_lab::text::fault_descriptions::lasts;
+use faultlab_lab::what_if::dial::Dial;
+use faultlab_lab::{Change, ComparisonRun, Fault};
+use faultlab_sim::Instant;
+
 use super::Lab;
 use super::comparison_run::ComparisonView;
-use crate::causes::RunVariant;
-use crate::lab::assessment::Assessment;
-use crate::lab::scenario::overrides;
-use crate::lab::text::fault_descriptions::lasts;
-use crate::lab::what_if::dial::Dial;
-use crate::lab::{Change, ComparisonRun, Fault};
-use crate::narration::lab_experiments::Comparison;
-use crate::narration::subject::Subject;
-use crate::narration::walkthrough::VERDICT_PERIOD;
-use crate::sim::Instant;
 use crate::tui::overview::contrast::Contrast;
 use crate::tui::overview::summary::RunSummary;
 

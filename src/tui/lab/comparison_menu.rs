@@ -1,14 +1,16 @@
 //! The rows of the menu of comparisons, with those that matter for this run first.
 
+use faultlab_analysis::causes::RunVariant;
+use faultlab_lab::Change;
+use faultlab_lab::assessment::{AssessedFault, Assessment};
+use faultlab_lab::session::same_targets::for_rerun;
+use faultlab_lab::what_if::prerequisites::{self, Prerequisite};
+use faultlab_lab::what_if::settings::Settings;
+use faultlab_lab::what_if::{numbers, relevance};
+use faultlab_protocols::mechanisms::{SafetyRole, safety_role};
+
 use super::Lab;
 use super::comparison::variant_of;
-use crate::causes::RunVariant;
-use crate::lab::Change;
-use crate::lab::assessment::{AssessedFault, Assessment};
-use crate::lab::session::same_targets::for_rerun;
-use crate::lab::what_if::relevance::{self, Prerequisite};
-use crate::lab::what_if::{numbers, settings::Settings};
-use crate::mechanisms::{SafetyRole, safety_role};
 
 /// The most faults whose parameters the menu offers to change.
 const FAULTS_MAX: usize = 3;
@@ -176,7 +178,7 @@ impl Lab {
             return MenuRow::run(Group::WhatIf, variant);
         }
 
-        if let Some(missing) = relevance::missing_prerequisite(change, &self.session) {
+        if let Some(missing) = prerequisites::missing_prerequisite(change, &self.session) {
             let needs = match missing {
                 Prerequisite::CorruptData => "corrupt data",
                 Prerequisite::ClockJump => "a wrong clock",

@@ -4,17 +4,18 @@
 //! corresponding moment of the other run. That moment is usually one of the key events (*steps*) of
 //! the fault's *walkthrough*, which the user has just watched.
 
+use faultlab_analysis::narration::walkthrough::{
+    Fact, Link, Measure, Moment, Outcome, Verdict, Walkthrough,
+};
+use faultlab_lab::assessment::{Assessment, FaultChange};
+use faultlab_lab::text::fault_descriptions::lasts;
+use faultlab_lab::{Fault, Seek, Session};
+use faultlab_protocols::oracles::Finding;
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::Instant;
+
 use super::Lab;
 use super::comparison_run::ComparisonView;
-use crate::lab::assessment::Assessment;
-use crate::lab::text::fault_descriptions::lasts;
-use crate::lab::{Fault, Seek, Session};
-use crate::narration::shots::Topic;
-use crate::narration::walkthrough::{
-    Fact, FaultChange, Link, Measure, Moment, Outcome, Verdict, Walkthrough,
-};
-use crate::oracles::Finding;
-use crate::sim::Instant;
 use crate::tui::overview::contrast::{Contrast, FaultDifference, Side, results};
 
 impl Lab {

@@ -1,8 +1,8 @@
 //! The comparison run: a copy of the open run with one change, kept at the same virtual time.
 
-use crate::causes::RunVariant;
-use crate::lab::{ComparisonRun, Fault, FaultStatus, RunCommand, Session};
-use crate::sim::WorldSnapshot;
+use faultlab_analysis::causes::RunVariant;
+use faultlab_lab::{ComparisonRun, Fault, FaultStatus, RunCommand, Session};
+use faultlab_sim::WorldSnapshot;
 
 /// Number of steps simulated between checks of the frame deadline.
 const STEPS_PER_SLICE: u64 = 256;

@@ -6,21 +6,23 @@
 
 use std::sync::LazyLock;
 
+use faultlab_course::lessons::course::picture::Picture;
+use faultlab_course::lessons::course::{self, Lesson, film};
+use faultlab_course::lessons::format::{ExerciseStep, Move, Task};
+use faultlab_course::lessons::{self, Predicate, TASKS};
+use faultlab_course::oncall::Class;
+use faultlab_course::oncall::course::classes_taught;
+use faultlab_lab::Session;
+use faultlab_lab::assessment::properties;
+use faultlab_lessons::{GUIDED_CASE, LESSONS};
+use faultlab_protocols::faults::{self, FaultSpec, Variant};
+use faultlab_protocols::oracles::progress::metastable;
+use faultlab_protocols::oracles::{Finding, Signal};
+use faultlab_sim::Instant;
+
 use super::Lab;
 use super::attempt::Phase;
 use super::exercise_controller::ExerciseController;
-use crate::faults::{self, FaultSpec, Variant};
-use crate::lab::Session;
-use crate::lab::assessment::properties;
-use crate::lessons::course::picture::Picture;
-use crate::lessons::course::{self, Lesson, film};
-use crate::lessons::format::{ExerciseStep, Move, Task};
-use crate::lessons::{self, GUIDED_CASE, LESSONS, Predicate, TASKS};
-use crate::oncall::Class;
-use crate::oncall::course::classes_taught;
-use crate::oracles::progress::metastable;
-use crate::oracles::{Finding, Signal};
-use crate::sim::Instant;
 
 /// The conditions that detect the first task's error (its server has lost the write of B) and
 /// failure (its client has read the old value, A). They replace those of the first lesson, which

@@ -3,13 +3,14 @@
 //! Normally it is the sequence diagram of the sentence's own messages, or a chart if it has none.
 //! `Substitutes` replaces that picture in the three cases in which it would not show the point.
 
+use faultlab_analysis::causes::{Exhibit, Line, Stage};
+use faultlab_analysis::narration::subject::Subject;
+use faultlab_analysis::narration::walkthrough::Moment;
+use faultlab_lab::assessment::{AssessedFault, Assessment};
+use faultlab_protocols::oracles::Finding;
+use faultlab_protocols::protocols::common::topic::Topic;
+
 use super::recap::{Entry, Recap};
-use crate::causes::{Exhibit, Line, Stage};
-use crate::lab::assessment::{AssessedFault, Assessment};
-use crate::narration::shots::Topic;
-use crate::narration::subject::Subject;
-use crate::narration::walkthrough::Moment;
-use crate::oracles::Finding;
 use crate::tui::overview::illustration::{Diagram, Illustration, Still};
 
 /// The picture for a sentence: a sequence diagram, the cluster at one moment, or a chart.

@@ -9,22 +9,22 @@
 
 use std::collections::VecDeque;
 
+use faultlab_course::lessons::format::ExerciseStep;
+use faultlab_course::lessons::format::diagrams_and_metrics::Picture;
+use faultlab_course::lessons::page_content::{Block, FREE_PLAY};
+use faultlab_course::lessons::progress::Answer;
+use faultlab_course::lessons::review_plan::Topic;
+use faultlab_course::lessons::tutor::comparison::SideBySideRuns;
+use faultlab_course::lessons::tutor::incident_steps::Visibility;
+use faultlab_course::lessons::tutor::{self, Section};
+use faultlab_course::lessons::{self, Exercise, Input, Page, Practice, Tutor};
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{RunCommand, Session};
+use faultlab_sim::{Instant, Span};
+use faultlab_support::english;
+
 use super::attempt::{Attempt, Phase};
 use super::{attempt_page, lesson_ending};
-use crate::english;
-use crate::lab::scenario::builtin;
-use crate::lab::{RunCommand, Session};
-use crate::lessons;
-use crate::lessons::format::ExerciseStep;
-use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::lessons::page_content::{Block, FREE_PLAY};
-use crate::lessons::progress::Answer;
-use crate::lessons::review_plan::Topic;
-use crate::lessons::tutor::comparison::SideBySideRuns;
-use crate::lessons::tutor::incident_steps::Visibility;
-use crate::lessons::tutor::{self, Section};
-use crate::lessons::{Exercise, Input, Page, Practice, Tutor};
-use crate::sim::{Instant, Span};
 use crate::tui::input::Code;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
@@ -97,7 +97,7 @@ pub(crate) const fn command_for(input: &Input) -> Option<Command> {
 
 /// Returns the title and length of a built-in exercise, without the cost of parsing it.
 fn announcement(name: &str) -> Option<String> {
-    let (_, text) = lessons::LESSONS.iter().find(|(known, _)| *known == name)?;
+    let (_, text) = faultlab_lessons::LESSONS.iter().find(|(known, _)| *known == name)?;
     let (_, minutes) = lessons::heading(text)?;
     Some(format!("{} ({minutes} min)", builtin::field(text, "title")?))
 }

@@ -5,14 +5,15 @@
 //! `Excerpt`, and makes a sequence diagram of it in which one record is *pointed* at, or
 //! highlighted.
 
+use faultlab_analysis::causes::{Brief, Exhibit};
+use faultlab_lab::Session;
+use faultlab_lab::text::values::ValueNames;
+use faultlab_lab::trace_queries::excerpt::{Excerpt, Extent, is_message};
+use faultlab_protocols::oracles::Finding;
+use faultlab_protocols::oracles::finding_facts::Request;
+use faultlab_sim::{Address, EventId, Instant};
+
 use super::questions::Questions;
-use crate::causes::{Brief, Exhibit};
-use crate::lab::Session;
-use crate::lab::text::values::ValueNames;
-use crate::lab::trace_queries::excerpt::{Excerpt, Extent, is_message};
-use crate::oracles::Finding;
-use crate::oracles::finding_facts::Request;
-use crate::sim::{Address, EventId, Instant};
 use crate::tui::overview::illustration::Diagram;
 
 #[derive(Clone, Debug)]
@@ -186,10 +187,11 @@ impl Explained {
 
 #[cfg(test)]
 mod tests {
+    use faultlab_analysis::causes::Stage;
+    use faultlab_analysis::causes::testing::{Case, cases, nodes_in};
+    use faultlab_lab::trace_queries::exchanges::{DiagramEntry, End};
+
     use super::*;
-    use crate::causes::Stage;
-    use crate::causes::tests::{Case, cases, nodes_in};
-    use crate::lab::trace_queries::exchanges::{DiagramEntry, End};
 
     #[test]
     #[ignore = "slow"]

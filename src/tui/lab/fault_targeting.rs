@@ -11,13 +11,14 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::{Fault, FaultStatus, RUN_MAX, RunCommand};
+use faultlab_protocols::faults::classes::gray::GRAY;
+use faultlab_protocols::faults::classes::partition::SPLIT;
+use faultlab_protocols::faults::{self, Class, FaultSpec, Target, TargetKind, Variant};
+use faultlab_sim::model::work_queue::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDING};
+use faultlab_sim::{Address, Domain, EventKind, NodeSnapshot, Span};
+
 use super::{Lab, new_branch_message};
-use crate::faults::classes::gray::GRAY;
-use crate::faults::classes::partition::SPLIT;
-use crate::faults::{self, Class, FaultSpec, Target, TargetKind, Variant};
-use crate::lab::{Fault, FaultStatus, RUN_MAX, RunCommand};
-use crate::sim::model::work_queue::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDING};
-use crate::sim::{Address, Domain, EventKind, NodeSnapshot, Span};
 use crate::tui::views::RECORDS_READ_MAX;
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
@@ -362,12 +363,13 @@ impl Lab {
 
 #[cfg(test)]
 mod tests {
+    use faultlab_lab::scenario::builtin;
+    use faultlab_lab::{Seek, Session, read_scenario};
+    use faultlab_protocols::faults::classes::{correlated, crash_stop, gray, overload};
+    use faultlab_sim::client::PONG;
+    use faultlab_sim::{Address, ClientReport, Instant, Span};
+
     use super::*;
-    use crate::faults::classes::{correlated, crash_stop, gray, overload};
-    use crate::lab::scenario::builtin;
-    use crate::lab::{Seek, Session, read_scenario};
-    use crate::sim::client::PONG;
-    use crate::sim::{Address, ClientReport, Instant, Span};
     use crate::tui::input::fault_keys;
 
     fn opened(name: &str) -> Lab {
@@ -442,8 +444,8 @@ mod tests {
             lab.session.advance_to(Instant(2_000_000), u64::MAX);
             let counts = lab.session.requests().counts(Instant::ZERO, lab.session.next_record());
             assert!(counts.slow + counts.failed() > 10, "{name}: {counts:?}");
-            let token = crate::lab::Replay::of(&lab.session).to_token();
-            let replay = crate::lab::Replay::from_token(&token).expect("a valid token");
+            let token = faultlab_lab::Replay::of(&lab.session).to_token();
+            let replay = faultlab_lab::Replay::from_token(&token).expect("a valid token");
             assert_eq!(replay.open().expect("it replays").digest(), lab.session.digest());
         }
     }

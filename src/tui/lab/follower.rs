@@ -6,12 +6,14 @@
 //!
 //! `shot_planning` chooses the next shot. All real times are in microseconds.
 
+use faultlab_analysis::narration::shots::{
+    Forecast, HOP_US, Interest, SPREAD_SLOWDOWN, Shot, TurningPointKind,
+};
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{Instant, Span};
+
 use super::Lab;
 use super::auto_speed::RecommendedSpeed;
-use crate::narration::shots::{
-    Forecast, HOP_US, Interest, SPREAD_SLOWDOWN, Shot, Topic, TurningPointKind,
-};
-use crate::sim::{Instant, Span};
 use crate::tui::overview::focus::{Focus, Progress};
 use crate::tui::overview::headline::topic;
 

@@ -3,11 +3,12 @@
 //! A slide's run may be scripted and have its clock stopped. When the user leaves the slide for the
 //! lab, the clock is started and a health monitor is added.
 
+use faultlab_analysis::narration::lab_experiments::ProtocolExperiments;
+use faultlab_lab::{RunCommand, Session};
+use faultlab_sim::script::Sentence;
+use faultlab_sim::{ProcessState, Role};
+
 use super::Lab;
-use crate::lab::{RunCommand, Session};
-use crate::narration::lab_experiments::ProtocolExperiments;
-use crate::sim::script::Sentence;
-use crate::sim::{ProcessState, Role};
 
 impl Lab {
     /// Lets the run of a slide continue by itself, with a health monitor added.

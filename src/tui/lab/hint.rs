@@ -15,14 +15,15 @@
 //! | The cluster is recovering, or has failed to recover      | Watch the repair, or restart  |
 //! | None of these                                            | Inject the next fault         |
 
+use faultlab_analysis::narration::lab_experiments::{self, Comparison, LabExperiment};
+use faultlab_analysis::narration::walkthrough::Verdict;
+use faultlab_lab::Origin;
+use faultlab_lab::assessment::{AssessedFault, Assessment};
+use faultlab_protocols::faults;
+use faultlab_protocols::oracles::Finding;
+use faultlab_sim::FaultId;
+
 use super::Lab;
-use crate::faults;
-use crate::lab::Origin;
-use crate::lab::assessment::{AssessedFault, Assessment};
-use crate::narration::lab_experiments::{self, Comparison, LabExperiment};
-use crate::narration::walkthrough::Verdict;
-use crate::oracles::Finding;
-use crate::sim::FaultId;
 use crate::tui::overview::focus::Progress;
 use crate::tui::overview::footer::next_step_hint::TourStep;
 

@@ -7,10 +7,11 @@
 //! In a lesson or a talk it is the other way round: the session's clock decides which sample is
 //! shown.
 
+use faultlab_lab::Seek;
+use faultlab_lab::incidents::{Playhead, TRIP_US, failing_part};
+use faultlab_sim::{Instant, Span};
+
 use super::incident_player::{IncidentPlayer, Page, STEPS_PER_SLICE, sample_at, time_of_sample};
-use crate::incidents::{Playhead, TRIP_US, failing_part};
-use crate::lab::Seek;
-use crate::sim::{Instant, Span};
 use crate::tui::lab::Lab;
 use crate::tui::views::view_inputs::Selection;
 

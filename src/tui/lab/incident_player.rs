@@ -8,13 +8,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use faultlab_lab::incidents::{Incident, IncidentRun, Playhead, Rerun, Telling};
+use faultlab_lab::scenario::revisions;
+use faultlab_lab::session::service_samples::PERIOD;
+use faultlab_lab::{Scenario, Session};
+use faultlab_sim::{Address, Instant};
 use itertools::Itertools;
 
-use crate::incidents::{Incident, IncidentRun, Playhead, Rerun, Telling};
-use crate::lab::scenario::revisions;
-use crate::lab::session::service_samples::PERIOD;
-use crate::lab::{Scenario, Session};
-use crate::sim::{Address, Instant};
 use crate::tui::lab::playback_speed::EventProximity;
 use crate::tui::lab::repair::Repairs;
 

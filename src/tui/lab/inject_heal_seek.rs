@@ -3,14 +3,15 @@
 //! These commands also notify the current lesson, talk or comparison, so code outside `tui::lab`
 //! changes the run only through methods of `Lab`.
 
+use faultlab_course::lessons::meter::Meter;
+use faultlab_lab::assessment::FaultEffect;
+use faultlab_lab::{Fault, Kind, Origin, RunCommand, Seek, Session};
+use faultlab_protocols::faults::{FaultSpec, Target};
+use faultlab_sim::{Address, CrashDurability, EventId, FaultId, Instant, Span};
+use faultlab_support::english;
+
 use super::Lab;
 use super::waiting::Wait;
-use crate::english;
-use crate::faults::{FaultSpec, Target};
-use crate::lab::assessment::FaultEffect;
-use crate::lab::{Fault, Kind, Origin, RunCommand, Seek, Session};
-use crate::lessons::meter::Meter;
-use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, Span};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
 

@@ -4,11 +4,14 @@
 //! This module finds out which of them the user has tried, and starts the next. `hint` prompts the
 //! user to do so.
 
+use faultlab_analysis::narration::lab_experiments::{
+    self, Comparison, LabExperiment, ProtocolExperiments,
+};
+use faultlab_lab::assessment::{AssessedFault, Assessment};
+use faultlab_lab::{Fault, RunCommand};
+use faultlab_protocols::faults;
+
 use super::{Lab, new_branch_message};
-use crate::faults;
-use crate::lab::assessment::{AssessedFault, Assessment};
-use crate::lab::{Fault, RunCommand};
-use crate::narration::lab_experiments::{self, Comparison, LabExperiment, ProtocolExperiments};
 
 pub(crate) const NO_TOUR: &str = "Only a protocol's default cluster has experiments.";
 

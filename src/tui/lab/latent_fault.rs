@@ -4,11 +4,12 @@
 //! Each tick tries one of `Trigger::ALL`, until one works or none is left, and the footer then
 //! shows the result as advice.
 
+use faultlab_lab::assessment::TOLERATED_AFTER;
+use faultlab_lab::what_if::trigger::Trigger;
+use faultlab_lab::{Fault, FaultStatus};
+use faultlab_sim::Address;
+
 use super::Lab;
-use crate::lab::assessment::TOLERATED_AFTER;
-use crate::lab::what_if::trigger::Trigger;
-use crate::lab::{Fault, FaultStatus};
-use crate::sim::Address;
 use crate::tui::overview::footer::activation_hint::Advice;
 
 #[derive(Debug, Default)]

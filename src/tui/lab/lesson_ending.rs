@@ -1,9 +1,10 @@
 //! What a lesson's last page offers beyond the lesson itself: practice, review and the next lesson.
 
-use crate::lab::Session;
-use crate::lessons::page_content::Offer;
-use crate::lessons::tutor::Section;
-use crate::lessons::{self, Input, Page, Tutor};
+use faultlab_course::lessons::page_content::Offer;
+use faultlab_course::lessons::tutor::Section;
+use faultlab_course::lessons::{self, Input, Page, Tutor};
+use faultlab_lab::Session;
+
 use crate::tui::page::ending::practice;
 
 /// Adds keys to the last page of a lesson. `next` announces the next lesson.
@@ -27,7 +28,8 @@ pub(super) fn sections(name: &str, tutor: &Tutor, session: &Session, next: &str)
     }
 
     let score = tutor.score();
-    let is_builtin = lessons::LESSONS.iter().any(|(builtin_name, _)| *builtin_name == name);
+    let is_builtin =
+        faultlab_lessons::LESSONS.iter().any(|(builtin_name, _)| *builtin_name == name);
     if is_builtin && score.right < score.asked {
         let text = "Review, on the home screen, has another question on this subject.";
         sections.push(Section::with_text("Later", text.to_owned()));

@@ -4,14 +4,15 @@
 //! user can type their own. The session's `Director` carries sentences out. The run is *quiet* when
 //! nothing more will happen until the next one.
 
+use faultlab_lab::text::message_label;
+use faultlab_lab::{RunCommand, Seek};
+use faultlab_sim::kernel::director::{Clock, Director, Waiting};
+use faultlab_sim::script::{Pattern, Sentence};
+use faultlab_sim::{Address, EventId, Instant};
+use faultlab_support::english;
+
 use super::Lab;
 use super::clock::STEPS_PER_SLICE;
-use crate::english;
-use crate::lab::text::message_label;
-use crate::lab::{RunCommand, Seek};
-use crate::sim::kernel::director::{Clock, Director, Waiting};
-use crate::sim::script::{Pattern, Sentence};
-use crate::sim::{Address, EventId, Instant};
 use crate::tui::views::view_inputs::Selection;
 
 /// The wall-clock time in which playback delivers the messages that are in flight together.

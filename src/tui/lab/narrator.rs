@@ -14,15 +14,17 @@
 //! The stage depends on the simulated clock, so a rewound or replayed run shows the same
 //! walkthrough. All real times are in microseconds.
 
+use faultlab_analysis::causes::attribution::{Blame, Blames};
+use faultlab_analysis::narration::lab_experiments::ProtocolExperiments;
+use faultlab_analysis::narration::shots::{Forecast, Shot};
+use faultlab_analysis::narration::walkthrough::{Walkthrough, horizon};
+use faultlab_lab::assessment::FaultChange;
+use faultlab_lab::text::fault_descriptions::lasts;
+use faultlab_sim::{FaultId, Instant, Span};
+
 use super::Lab;
 use super::follower::READING_US;
 use super::lab_experiments::ShownLabExperiment;
-use crate::causes::attribution::{Blame, Blames};
-use crate::lab::text::fault_descriptions::lasts;
-use crate::narration::lab_experiments::ProtocolExperiments;
-use crate::narration::shots::{Forecast, Shot};
-use crate::narration::walkthrough::{FaultChange, Walkthrough};
-use crate::sim::{FaultId, Instant, Span};
 use crate::tui::overview::focus::{Narration, Progress};
 
 /// The least time for which the last event's sentence is shown.
@@ -195,7 +197,7 @@ impl Lab {
         let latest = self.latest_change();
         let now = self.session.clock();
         let is_late = latest.as_ref().is_some_and(|latest| {
-            latest.is_overtaken || now > latest.change.horizon(&self.session)
+            latest.is_overtaken || now > horizon(&latest.change, &self.session)
         });
 
         // If the user has rewound to before events that were missed, search for them after all.
@@ -227,7 +229,7 @@ impl Lab {
             _ => history.injected,
         };
 
-        let mut end = change.horizon(&self.session);
+        let mut end = horizon(&change, &self.session);
         // Do not look beyond a recording that ends before the fault does. If a node restarts only
         // after the recording, for example, show just its crash.
         if let Some(recording_end) = self.limits.end

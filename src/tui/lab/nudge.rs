@@ -3,13 +3,14 @@
 //! A `Dial` is the numeric setting that a comparison changes, such as `nodes = 5`. *Turning* it
 //! steps to the next value that the run accepts.
 
+use faultlab_analysis::narration::walkthrough::VERDICT_PERIOD;
+use faultlab_lab::what_if::dial::{Dial, Direction};
+use faultlab_lab::what_if::numbers;
+use faultlab_lab::what_if::settings::Settings;
+use faultlab_sim::Instant;
+
 use super::Lab;
 use super::incident_player::SeekTarget;
-use crate::lab::what_if::dial::{Dial, Direction};
-use crate::lab::what_if::numbers;
-use crate::lab::what_if::settings::Settings;
-use crate::narration::walkthrough::VERDICT_PERIOD;
-use crate::sim::Instant;
 
 impl Lab {
     /// Returns the numeric setting in which the runs on the screen differ, if there is one.

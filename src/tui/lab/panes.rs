@@ -1,8 +1,9 @@
 //! The focus, the selection and the scrolling of the detail panes.
 
+use faultlab_lab::Seek;
+use faultlab_sim::EventId;
+
 use super::Lab;
-use crate::lab::Seek;
-use crate::sim::EventId;
 use crate::tui::overview::Picture;
 use crate::tui::views::view_inputs::{Pane, Selection};
 

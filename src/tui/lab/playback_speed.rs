@@ -7,9 +7,10 @@
 //! animation of one request or election, which has a timing of its own. The lab is *at rest* when
 //! the user is not waiting for the result of a fault.
 
+use faultlab_lab::Scenario;
+use faultlab_sim::Span;
+
 use super::auto_speed::RecommendedSpeed;
-use crate::lab::Scenario;
-use crate::sim::Span;
 
 /// A speed at which `simulated` units of virtual time pass in `real` units of wall-clock time.
 #[derive(Clone, Copy, Debug)]

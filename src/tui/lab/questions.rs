@@ -5,16 +5,17 @@
 //!    reported), and of the findings that followed the latest fault.
 //! 3. The causes of the run's other failures, newest first.
 
+use faultlab_analysis::causes::{Episode, Line, Stage, contained, episodes};
+use faultlab_analysis::narration::subject::Subject;
+use faultlab_analysis::narration::walkthrough::{Containment, Link};
+use faultlab_lab::assessment::Assessment;
+use faultlab_protocols::oracles::{Finding, Severity};
+use faultlab_sim::Instant;
+
 use super::Lab;
-pub(crate) use super::evidence::Evidence;
+use super::evidence::Evidence;
 use super::evidence::Substitutes;
 use super::recap::{Entry, Recap};
-use crate::causes::{Episode, Line, Stage, contained, episodes};
-use crate::lab::assessment::Assessment;
-use crate::narration::subject::Subject;
-use crate::narration::walkthrough::{Containment, Link};
-use crate::oracles::{Finding, Severity};
-use crate::sim::Instant;
 
 /// The most failures and errors that get a page.
 const CAUSES_MAX: usize = 6;

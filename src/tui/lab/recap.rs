@@ -13,20 +13,21 @@
 
 use std::borrow::Cow;
 
-use super::recap_title;
-use crate::english;
-use crate::lab::assessment::{AssessedFault, Assessment, Failure, FailureKind, properties};
-use crate::lab::text::values::ValueNames;
-use crate::lab::text::{fault_descriptions, fault_sequence, findings};
-use crate::lab::{FaultStatus, Seek, Session};
-use crate::narration::shots::Topic;
-use crate::narration::subject::Subject;
-use crate::narration::walkthrough::{
+use faultlab_analysis::narration::subject::Subject;
+use faultlab_analysis::narration::walkthrough::{
     Containment, Fact, Link, Moment, Verdict, Walkthrough, wording,
 };
-use crate::oracles::client_harm::Harm;
-use crate::oracles::{Finding, Severity};
-use crate::sim::{FaultId, Instant};
+use faultlab_lab::assessment::{AssessedFault, Assessment, Failure, FailureKind, properties};
+use faultlab_lab::text::values::ValueNames;
+use faultlab_lab::text::{fault_descriptions, fault_sequence, findings};
+use faultlab_lab::{FaultStatus, Seek, Session};
+use faultlab_protocols::oracles::client_harm::Harm;
+use faultlab_protocols::oracles::{Finding, Severity};
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{FaultId, Instant};
+use faultlab_support::english;
+
+use super::recap_title;
 use crate::tui::overview::illustration::{Illustration, Still};
 use crate::tui::widgets::assessment_text;
 

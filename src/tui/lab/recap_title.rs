@@ -2,9 +2,10 @@
 //!
 //! The default is "What has F1 done?". These functions offer more specific questions.
 
+use faultlab_analysis::narration::walkthrough::{Fact, Link, Outcome, Walkthrough};
+use faultlab_lab::assessment::Assessment;
+
 use super::recap::involved_faults;
-use crate::lab::assessment::Assessment;
-use crate::narration::walkthrough::{Fact, Link, Outcome, Walkthrough};
 
 /// Returns the title for an error or violation whose own question is `default`.
 pub(super) fn about_finding(walkthrough: &Walkthrough, default: String) -> String {

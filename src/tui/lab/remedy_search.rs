@@ -4,14 +4,15 @@
 //! It has two phases. The first reruns the scenario with each candidate change. The second reruns
 //! it with other random seeds, to estimate the failure's probability over time.
 
+use faultlab_analysis::causes::counterfactual::confirm_remedy::Fix;
+use faultlab_analysis::causes::counterfactual::remedy_search::Outcome;
+use faultlab_analysis::causes::{Chain, FailureProbability, Progress, Remedies};
+use faultlab_lab::{Change, Scenario, Session};
+use faultlab_protocols::oracles::{Finding, Severity};
+use faultlab_sim::Instant;
+use faultlab_support::english;
+
 use super::explained::Jump;
-use crate::causes::counterfactual::confirm_remedy::Fix;
-use crate::causes::counterfactual::remedy_search::Outcome;
-use crate::causes::{Chain, FailureProbability, Progress, Remedies};
-use crate::english;
-use crate::lab::{Change, Scenario, Session};
-use crate::oracles::{Finding, Severity};
-use crate::sim::Instant;
 
 /// A search for a fix to a failure: a series of reruns with one change each, and their results.
 #[derive(Debug)]

@@ -4,12 +4,13 @@
 //! has the repair scheduled at the present moment. At the end, the result is compared with the
 //! *baseline*, the run that models the real day.
 
+use faultlab_lab::incidents::{Incident, IncidentRun, Obstacle, Repair, RepairHistory};
+use faultlab_lab::{FaultStatus, Origin, Scenario};
+use faultlab_sim::{Instant, Span};
+use faultlab_support::english;
+
 use super::Lab;
 use super::incident_player::{IncidentPlayer, SeekTarget, sample_at, time_of_sample};
-use crate::english;
-use crate::incidents::{Incident, IncidentRun, Obstacle, Repair, RepairHistory};
-use crate::lab::{FaultStatus, Origin, Scenario};
-use crate::sim::{Instant, Span};
 
 /// How long after the present moment a repair acts, so that the sample on the screen stays true.
 const DELAY: Span = Span::millis(1);

@@ -1,9 +1,10 @@
 //! Tracks how much of a run has been saved.
 
+use faultlab_course::talks::homework_grading::is_solved;
+use faultlab_lab::{Replay, RunCommand};
+use faultlab_sim::Instant;
+
 use super::Lab;
-use crate::lab::{Replay, RunCommand};
-use crate::sim::Instant;
-use crate::talks::homework_grading::is_solved;
 
 impl Lab {
     /// Returns whether closing the run, and any that it has replaced, would lose the user's work.

@@ -4,14 +4,15 @@
 //! whose length the user has just changed, or have a line that finds nothing to act on in the
 //! changed run. The `Director` calls such a line *idle*, or a *miss* once it can no longer act.
 
+use faultlab_lab::Change;
+use faultlab_lab::scenario::overrides;
+use faultlab_lab::scenario::script::validate;
+use faultlab_sim::kernel::director::{Clock, Director};
+use faultlab_sim::script::Sentence;
+use faultlab_sim::time::parse_range;
+use faultlab_support::english;
+
 use super::Lab;
-use crate::english;
-use crate::lab::Change;
-use crate::lab::scenario::overrides;
-use crate::lab::scenario::script::validate;
-use crate::sim::kernel::director::{Clock, Director};
-use crate::sim::script::Sentence;
-use crate::sim::time::parse_range;
 
 impl Lab {
     /// Says how a script keeps the comparison from showing what the change does.

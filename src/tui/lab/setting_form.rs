@@ -3,12 +3,13 @@
 //! The form shows the setting's present value, the names that would complete it, and why a value is
 //! refused.
 
-use crate::english;
-use crate::lab::Session;
-use crate::lab::parse::translate_ron_errors::Wording;
-use crate::lab::scenario::overrides;
-use crate::lab::what_if::settings::{Setting, Settings, outage_time};
-use crate::lessons::glossary::contains_words;
+use faultlab_course::lessons::glossary::contains_words;
+use faultlab_lab::Session;
+use faultlab_lab::parse::translate_ron_errors::Wording;
+use faultlab_lab::scenario::overrides;
+use faultlab_lab::what_if::settings::{Setting, Settings, outage_time};
+use faultlab_support::english;
+
 use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 

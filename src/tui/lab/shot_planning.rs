@@ -3,12 +3,14 @@
 //! To know what is worth showing, the lab simulates a copy of the run ahead of the clock. That copy
 //! is the *forecast*. All real times are in microseconds.
 
+use faultlab_analysis::narration::shots::{Forecast, Interest, Shot, ShotContext};
+use faultlab_lab::FaultStatus;
+use faultlab_protocols::oracles::Subject;
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{Address, Instant, Span};
+
 use super::Lab;
 use super::follower::READING_US;
-use crate::lab::FaultStatus;
-use crate::narration::shots::{Forecast, Interest, Shot, ShotContext, Topic};
-use crate::oracles::Subject;
-use crate::sim::{Address, Instant, Span};
 
 /// The least and the most time that a shot is planned to take.
 const SHOT_MIN_US: u64 = 2_500_000;

@@ -1,12 +1,14 @@
 //! The status line: one sentence about the latest significant event.
 
+use faultlab_lab::text::fault_descriptions;
+use faultlab_lab::text::trace_record::{Tense, describe_toggle};
+use faultlab_lab::{Kind, Milestone, MilestoneEvent};
+use faultlab_protocols::faults;
+use faultlab_protocols::oracles::state::observed_health::Cell;
+use faultlab_protocols::oracles::{Severity, Signal, Subject, display_names};
+use faultlab_sim::{FaultId, ProcessState, Role};
+
 use super::Lab;
-use crate::faults;
-use crate::lab::text::trace_record::{Tense, describe_toggle};
-use crate::lab::{Kind, Milestone, MilestoneEvent};
-use crate::oracles::state::observed_health::Cell;
-use crate::oracles::{Severity, Signal, Subject, display_names};
-use crate::sim::{FaultId, ProcessState, Role};
 use crate::tui::widgets::event_glyphs;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -114,7 +116,7 @@ fn describe_milestone(lab: &Lab, milestone: &Milestone) -> StatusLine {
 
 fn fault_label(lab: &Lab, id: FaultId) -> String {
     match lab.faults.iter().find(|(fault, _)| fault.id == id) {
-        Some((fault, _)) => event_glyphs::fault(&lab.session, fault),
+        Some((fault, _)) => fault_descriptions::fault(&lab.session, fault),
         None => "a fault".to_owned(),
     }
 }

@@ -4,13 +4,14 @@
 //! fault or repair (the *walkthrough*), and the error or violation (the `Finding`) that the
 //! headline above the cluster names.
 
+use faultlab_analysis::causes::attribution::Blame;
+use faultlab_analysis::narration::subject::Subject;
+use faultlab_analysis::narration::walkthrough::Citation;
+use faultlab_lab::assessment::Assessment;
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::EventId;
+
 use super::Lab;
-use crate::causes::attribution::Blame;
-use crate::lab::assessment::Assessment;
-use crate::narration::shots::Topic;
-use crate::narration::subject::Subject;
-use crate::narration::walkthrough::Citation;
-use crate::sim::EventId;
 
 impl Lab {
     /// Chooses the subject of the present moment, in which the picture has the topic `shown`.

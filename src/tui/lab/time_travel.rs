@@ -2,10 +2,11 @@
 //!
 //! A *key event* is one that matters, as opposed to routine traffic. `key_events` decides which.
 
+use faultlab_lab::trace_queries::key_events;
+use faultlab_lab::{RUN_MAX, Seek};
+use faultlab_sim::{Instant, Span};
+
 use super::Lab;
-use crate::lab::trace_queries::key_events;
-use crate::lab::{RUN_MAX, Seek};
-use crate::sim::{Instant, Span};
 
 /// How far one key press looks for an event that matters, in simulated time and in steps.
 const SEARCH_PERIOD: Span = Span::secs(5);

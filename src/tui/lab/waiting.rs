@@ -13,16 +13,17 @@
 //! - `pace_by_speed` is for views without shots. It plays slowly until `SLOW_START_US`, at the
 //!   automatic speed until `WATCHED_US`, and then hurries to arrive by `DEADLINE_US`.
 
+use faultlab_analysis::narration::walkthrough::{CATCH_UP, SLOW_VERDICT_PERIOD, VERDICT_PERIOD};
+use faultlab_lab::MilestoneEvent;
+use faultlab_lab::assessment::{Assessment, State};
+use faultlab_sim::{EventId, EventKind, Input, Instant, Span};
+
 use super::Lab;
 use super::auto_speed::{self, RecommendedSpeed};
 use super::clock::Stride;
 use super::follower::READING_US;
 use super::playback_speed::TICK_MAX_US;
 use super::shot_planning::Limits;
-use crate::lab::MilestoneEvent;
-use crate::lab::assessment::{Assessment, State};
-use crate::narration::walkthrough::{CATCH_UP, SLOW_VERDICT_PERIOD, VERDICT_PERIOD};
-use crate::sim::{EventId, EventKind, Input, Instant, Span};
 use crate::tui::overview::cluster::playback::CROSSING_US;
 
 /// The real microseconds after a change for which the run plays slowly enough to follow messages.

@@ -8,13 +8,12 @@
 //! A line is either an *action*, such as a request, or a *rule* that applies to the messages which
 //! follow from the action before it, such as dropping one.
 
+use faultlab_lab::text::results;
+use faultlab_sim::Address;
+use faultlab_sim::kernel::director::Director;
+use faultlab_sim::script::{ScriptLine, Sentence};
 use itertools::Itertools;
 
-use crate::lab::text::results;
-use crate::sim::Address;
-use crate::sim::kernel::director::Director;
-use crate::sim::script::ScriptLine;
-use crate::sim::script::Sentence;
 use crate::tui::lab::Lab;
 
 /// Returns the first of these that applies: the author's caption, a note that a rule has yet to

@@ -8,12 +8,12 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::trace_queries::exchanges::{self, DiagramEntry};
+use faultlab_lab::trace_queries::node_states::StateHistory;
+use faultlab_sim::script::Sentence;
+use faultlab_sim::{Address, EventId};
 use ratatui::layout::Rect;
 
-use crate::lab::trace_queries::exchanges::{self, DiagramEntry};
-use crate::lab::trace_queries::node_states::StateHistory;
-use crate::sim::script::Sentence;
-use crate::sim::{Address, EventId};
 use crate::tui::lab::Lab;
 use crate::tui::views::lifelines;
 use crate::tui::views::message_chart::Chart;

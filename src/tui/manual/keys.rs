@@ -3,10 +3,10 @@
 //! In manual mode, the clock is stopped. Either a script decides what happens to each message
 //! (`follows_script`), or the user selects messages and decides.
 
+use faultlab_lab::text::message_fields;
+use faultlab_lab::text::values::ValueNames;
 use ratatui::layout::Rect;
 
-use crate::lab::text::message_fields;
-use crate::lab::text::values::ValueNames;
 use crate::tui::lab::{Lab, SelectedMessage};
 use crate::tui::screen_context::{Context, manual_offers};
 use crate::tui::views::view_inputs::Drawn;

@@ -14,9 +14,9 @@
 //! The *stage* draws the nodes as cards. In a sequence diagram, each node has a vertical
 //! *lifeline*, and the *pitch* is the distance between two of them.
 
+use faultlab_protocols::protocols::common::diagram::Diagram;
 use ratatui::layout::Rect;
 
-use crate::lab::session::diagram::Diagram;
 use crate::tui::overview::cluster::manual::{StateSize, state_size};
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
 

@@ -8,7 +8,7 @@
 //! - The state table, with what each node stores and believes. Some protocols draw a chart instead.
 //! - The script.
 
-mod caption;
+pub(crate) mod caption;
 mod chart;
 mod keys;
 mod layout;
@@ -22,11 +22,12 @@ use ratatui::layout::{
 };
 
 pub(super) use self::caption::caption;
-use crate::english;
-use crate::lab::text::findings;
-use crate::lab::text::values::ValueNames;
-use crate::oracles::{Finding, display_names};
-use crate::sim::kernel::director::Clock;
+use faultlab_lab::text::findings;
+use faultlab_lab::text::values::ValueNames;
+use faultlab_protocols::oracles::{Finding, display_names};
+use faultlab_sim::kernel::director::Clock;
+use faultlab_support::english;
+
 use crate::tui::lab::Lab;
 use crate::tui::overview::cluster::manual::{Choice, Cluster};
 use crate::tui::overview::summary::RunSummary;

@@ -7,14 +7,13 @@
 //! A *switch* turns one of the protocol's mechanisms on or off. The `Director` plays the script:
 //! `begun` has the lines that have started, and `cues` those that are still to come.
 
+use faultlab_lab::text::fault_descriptions::{fault_name, names};
+use faultlab_lab::{FaultStatus, Origin, RunCommand, Session};
+use faultlab_sim::kernel::director::Director;
+use faultlab_sim::script::{ScriptLine, Sentence};
+use faultlab_sim::{EventId, EventKind, FaultId};
 use ratatui::layout::Rect;
 
-use crate::lab::text::fault_descriptions::{fault_name, names};
-use crate::lab::{FaultStatus, Origin, RunCommand, Session};
-use crate::sim::kernel::director::Director;
-use crate::sim::script::ScriptLine;
-use crate::sim::script::Sentence;
-use crate::sim::{EventId, EventKind, FaultId};
 use crate::tui::lab::Lab;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::spans::{self, Spans, draw_rows};

@@ -15,14 +15,17 @@
 //! |labels|<------------- time axis --------->|
 //! ```
 
-use crate::lab::text::typography::bar_cell;
-use crate::oncall::Node;
-use crate::oncall::investigation::{Dashboard, STEPS};
-use crate::oncall::mitigation::TimedAction;
-use crate::oncall::observe::probe::PROBE_TIME;
-use crate::oncall::observe::telemetry::{TICK, Tally, Telemetry, Traffic, WINDOW, tick_of};
-use crate::oncall::system::USUAL_RATE;
-use crate::sim::Instant;
+use faultlab_course::oncall::Node;
+use faultlab_course::oncall::investigation::{Dashboard, STEPS};
+use faultlab_course::oncall::mitigation::TimedAction;
+use faultlab_course::oncall::observe::probe::PROBE_TIME;
+use faultlab_course::oncall::observe::telemetry::{
+    TICK, Tally, Telemetry, Traffic, WINDOW, tick_of,
+};
+use faultlab_course::oncall::system::USUAL_RATE;
+use faultlab_lab::text::typography::bar_cell;
+use faultlab_sim::Instant;
+
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;

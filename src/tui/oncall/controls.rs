@@ -6,12 +6,12 @@
 
 use std::slice;
 
+use faultlab_course::oncall::investigation::Dashboard;
+use faultlab_course::oncall::{Class, Node, System, risk};
 use itertools::Itertools;
 use unicode_width::UnicodeWidthStr;
 
 use super::text;
-use crate::oncall::investigation::Dashboard;
-use crate::oncall::{Class, Node, System, risk};
 use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::screen_context::frame::{Frame, Labelled};
 use crate::tui::widgets::key_row;

@@ -12,18 +12,18 @@
 //! The header, banner, table and controls are always drawn. The charts shrink or go on a small
 //! screen, and the panels get the rows that remain.
 
+use faultlab_course::oncall::guide::Advice;
+use faultlab_course::oncall::investigation::Dashboard;
+use faultlab_course::oncall::observe::alerts::ALERT_WINDOW;
+use faultlab_course::oncall::observe::probe::PROBE_TIME;
+use faultlab_course::oncall::observe::telemetry::{LogLine, Telemetry, before};
+use faultlab_course::oncall::{Node, risk};
+use faultlab_protocols::oracles::finding::format_exact;
+use faultlab_support::english;
 use itertools::Itertools;
 use ratatui::layout::Rect;
 
 use super::{charts, controls, guide, node_table, text};
-use crate::english;
-use crate::oncall::guide::Advice;
-use crate::oncall::investigation::Dashboard;
-use crate::oncall::observe::alerts::ALERT_WINDOW;
-use crate::oncall::observe::probe::PROBE_TIME;
-use crate::oncall::observe::telemetry::{LogLine, Telemetry, before};
-use crate::oncall::{Node, risk};
-use crate::oracles::finding::format_exact;
 use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::views::view_inputs::Drawn;

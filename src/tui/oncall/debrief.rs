@@ -15,14 +15,14 @@
 //! STILL OPEN            what is still broken or unknown
 //! ```
 
+use faultlab_course::oncall::Class;
+use faultlab_course::oncall::debrief::WAITING;
+use faultlab_course::oncall::history::{History, Tally};
+use faultlab_support::english;
 use unicode_width::UnicodeWidthStr;
 
 use super::controls::CHARTS;
 use super::text::{self, Advice, Evidence, Grade, Report, RerunLine, Verdict};
-use crate::english;
-use crate::oncall::Class;
-use crate::oncall::debrief::WAITING;
-use crate::oncall::history::{History, Tally};
 use crate::tui::input::command::{Command, LEVELS, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::key_row;

@@ -1,14 +1,14 @@
 //! Single panels of the dashboard, for a lesson that teaches how to read it.
 
+use faultlab_course::lessons::course::format::{Member, Panel};
+use faultlab_course::oncall::case::dealer::Dealer;
+use faultlab_course::oncall::case::number::CaseNumber;
+use faultlab_course::oncall::investigation::{Dashboard, Investigation};
+use faultlab_course::oncall::observe::probe::Probe;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{charts, dashboard, node_table, text};
-use crate::lessons::course::format::{Member, Panel};
-use crate::oncall::case::dealer::Dealer;
-use crate::oncall::case::number::CaseNumber;
-use crate::oncall::investigation::{Dashboard, Investigation};
-use crate::oncall::observe::probe::Probe;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::styled_row::Row;

@@ -1,8 +1,9 @@
 //! The bottom of the dashboard in the guided case: what to do next, and the keys for that.
 
+use faultlab_course::oncall::guide::Advice;
+use faultlab_course::oncall::{Node, System};
+
 use super::controls;
-use crate::oncall::guide::Advice;
-use crate::oncall::{Node, System};
 use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::input::keymap::Hints;
 use crate::tui::screen_context::frame::{Frame, Labelled};

@@ -7,22 +7,23 @@
 //! marks. A [`Page`] is a full-screen view that covers the dashboard or the debrief. An [`Offer`]
 //! is a command's entry in the help.
 
+use faultlab_course::lessons::progress::Answer;
+use faultlab_course::oncall::case::number::Level;
+use faultlab_course::oncall::debrief::Debrief;
+use faultlab_course::oncall::guide::Advice;
+use faultlab_course::oncall::history::PROGRESS_NAME;
+use faultlab_course::oncall::investigation::{Dashboard, Diagnosis, Investigation, Refusal};
+use faultlab_course::oncall::marks::Mark;
+use faultlab_course::oncall::mitigation::Action as Mitigation;
+use faultlab_course::oncall::observe::probe::Probe;
+use faultlab_course::oncall::{Class, Node};
+
 use super::pages::Page;
 use super::{OnCall, Phase, Purpose, controls, guide, saved_history, text};
-use crate::lessons::progress::Answer;
-use crate::oncall::case::number::Level;
-use crate::oncall::debrief::Debrief;
-use crate::oncall::guide::Advice;
-use crate::oncall::history::PROGRESS_NAME;
-use crate::oncall::investigation::{Dashboard, Diagnosis, Investigation, Refusal};
-use crate::oncall::marks::Mark;
-use crate::oncall::mitigation::Action as Mitigation;
-use crate::oncall::observe::probe::Probe;
-use crate::oncall::{Class, Node};
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, LEVELS, Scope, UP_DOWN};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
 impl OnCall {
@@ -218,7 +219,9 @@ impl OnCall {
             }
             Command::Level(level) => self.deal_next(Level::from_number(level.into()), context),
             Command::OpenLab => self.open_in_lab(debrief, context),
-            Command::CaseLesson => vec![Request::Open(Start::Lesson(report.lesson.to_owned()))],
+            Command::CaseLesson => {
+                vec![Request::Open(StartScreen::Lesson(report.lesson.to_owned()))]
+            }
             Command::Share => say(text::sharing(debrief.case.number)),
             _ => return None,
         })
@@ -231,7 +234,8 @@ impl OnCall {
             }
             None => (&debrief.session, "The run at your decision."),
         };
-        let replay = Start::Replay { session: Box::new(session.clone()), name: self.name.clone() };
+        let replay =
+            StartScreen::Replay { session: Box::new(session.clone()), name: self.name.clone() };
         let notice = format!("{description} {} returns.", context.hints().name(Command::Back));
         vec![Request::Open(replay), Request::Notify(notice)]
     }

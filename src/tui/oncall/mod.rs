@@ -15,6 +15,13 @@ mod pages;
 mod tests;
 pub(crate) mod text;
 
+use faultlab_course::oncall::Node;
+use faultlab_course::oncall::case::dealer::Dealer;
+use faultlab_course::oncall::case::number::{CaseNumber, Level};
+use faultlab_course::oncall::debrief::Debrief;
+use faultlab_course::oncall::guide::Advice;
+use faultlab_course::oncall::history::{History, PROGRESS_NAME};
+use faultlab_course::oncall::investigation::Investigation;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -23,15 +30,8 @@ use super::input::command::Command;
 use super::screen_context::Context;
 use super::screen_context::frame::Frame;
 use super::screen_context::screen::{Request, Screen};
-use super::screen_context::startup_options::Options;
+use super::screen_context::startup_options::StartupOptions;
 use super::views::view_inputs::Drawn;
-use crate::oncall::Node;
-use crate::oncall::case::dealer::Dealer;
-use crate::oncall::case::number::{CaseNumber, Level};
-use crate::oncall::debrief::Debrief;
-use crate::oncall::guide::Advice;
-use crate::oncall::history::{History, PROGRESS_NAME};
-use crate::oncall::investigation::Investigation;
 
 #[derive(Debug)]
 enum Phase {
@@ -69,7 +69,7 @@ pub(crate) struct OnCall {
 }
 
 /// Reads the saved results. Also returns a message for the user if they are damaged.
-pub(crate) fn saved_history(options: &Options) -> (History, Option<String>) {
+pub(crate) fn saved_history(options: &StartupOptions) -> (History, Option<String>) {
     let (progress, read_error) = options.progress(PROGRESS_NAME);
     (History::read(&progress), read_error)
 }
@@ -118,7 +118,7 @@ impl OnCall {
         number: Option<CaseNumber>,
         level: Option<Level>,
         earlier: Option<&OnCall>,
-        options: &Options,
+        options: &StartupOptions,
     ) -> (OnCall, Option<String>) {
         let (mut history, read_error) = saved_history(options);
         if let Some(earlier) = earlier {

@@ -1,11 +1,11 @@
 //! The dashboard's table of nodes. Every row has the same style, whatever its values.
 
+use faultlab_course::oncall::observe::telemetry::{Tally, Telemetry, Vitals, per_second};
+use faultlab_course::oncall::{Node, System};
+use faultlab_sim::{Instant, Role, Span};
 use unicode_width::UnicodeWidthStr;
 
 use super::text::latency;
-use crate::oncall::observe::telemetry::{Tally, Telemetry, Vitals, per_second};
-use crate::oncall::{Node, System};
-use crate::sim::{Instant, Role, Span};
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;

@@ -3,12 +3,13 @@
 //!
 //! In the text on the screen, "the page" is the alert that called the learner.
 
+use faultlab_course::oncall::Node;
+use faultlab_course::oncall::case::number::CaseNumber;
+use faultlab_course::oncall::debrief::Progress;
+use faultlab_course::oncall::investigation::Dashboard;
+use faultlab_course::oncall::observe::telemetry::{LogLine, Source, Telemetry};
+
 use super::{charts, dashboard, text};
-use crate::oncall::Node;
-use crate::oncall::case::number::CaseNumber;
-use crate::oncall::debrief::Progress;
-use crate::oncall::investigation::Dashboard;
-use crate::oncall::observe::telemetry::{LogLine, Source, Telemetry};
 use crate::tui::input::command::{LEFT_RIGHT, UP_DOWN};
 use crate::tui::screen_context::frame::{Frame, Labelled};
 use crate::tui::widgets::styled_row::Row;

@@ -2,29 +2,30 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_course::oncall::case::dealer::Dealer;
+use faultlab_course::oncall::case::fault::Kind;
+use faultlab_course::oncall::case::number::CaseNumber;
+use faultlab_course::oncall::case::{Answer, Case};
+use faultlab_course::oncall::debrief::Debrief;
+use faultlab_course::oncall::investigation::Investigation;
+use faultlab_course::oncall::testing::case_of;
+use faultlab_course::oncall::testing::sweep::sweep;
+use faultlab_course::oncall::{Class, Node, System};
+use faultlab_support::share;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
 use super::text::Report;
 use super::{OnCall, Phase};
-use crate::oncall::case::dealer::Dealer;
-use crate::oncall::case::fault::Kind;
-use crate::oncall::case::number::CaseNumber;
-use crate::oncall::case::{Answer, Case};
-use crate::oncall::debrief::Debrief;
-use crate::oncall::investigation::Investigation;
-use crate::oncall::tests::case_of;
-use crate::oncall::tests::sweep::sweep;
-use crate::oncall::{Class, Node, System};
-use crate::share::share;
+use crate::tui::State;
 use crate::tui::app::controllers::on_call;
-use crate::tui::app::{draw, touch_buttons};
+use crate::tui::app::{self, draw, touch_buttons};
 use crate::tui::input::{Code, Event};
 use crate::tui::screen_context::screen::Screen;
-use crate::tui::{Options, Start, State, app};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 
 fn playing(case: Case) -> State {
-    let mut state = State::new(Start::Home, Options::default());
+    let mut state = State::new(StartScreen::Home, StartupOptions::default());
     on_call::open(&mut state, Some(case.number), None);
     let phase = Phase::Investigating(Box::new(Investigation::new(case)));
     state.app.top_as_mut::<OnCall>().expect("it is open").phase = phase;
@@ -207,7 +208,7 @@ fn a_screen_reader_gets_no_risk_in_the_exam() {
     let mut dashboard = Investigation::new(case).dashboard;
     let (node, risk) = System::Services
         .nodes()
-        .find_map(|node| Some((node, crate::oncall::risk::of(&dashboard, node)?)))
+        .find_map(|node| Some((node, faultlab_course::oncall::risk::of(&dashboard, node)?)))
         .expect("the crashed instance's peer is the last of its service");
     let warning = super::text::risk(System::Services, node, risk);
     assert!(super::dashboard::aloud(&dashboard, node).contains(&warning));
@@ -236,14 +237,14 @@ fn a_risk_is_shown_before_the_action_and_the_lab_has_the_action() {
     press(&mut state, 'l');
     let session = state.lab.as_ref().expect("the run is open").session();
     assert_eq!(
-        session.faults().iter().filter(|(it, _)| it.at > crate::sim::Instant(16_000_000)).count(),
+        session.faults().iter().filter(|(it, _)| it.at > faultlab_sim::Instant(16_000_000)).count(),
         5
     );
     assert!(
         session
             .signals()
             .filter_map(|it| it.raised())
-            .any(crate::oracles::finding::Finding::is_safety),
+            .any(faultlab_protocols::oracles::finding::Finding::is_safety),
         "the lab finds the loss too"
     );
 }
@@ -262,7 +263,7 @@ fn lost_health_checks_are_not_blamed_on_the_clients() {
 
 #[test]
 fn a_link_opens_a_case_and_dealing_shows_progress() {
-    let mut state = State::new(Start::Home, Options::default());
+    let mut state = State::new(StartScreen::Home, StartupOptions::default());
     assert_eq!(on_call::open_link(&mut state, "leader-crash"), None);
     assert!(on_call::open_link(&mut state, "oncall-0").is_some_and(|it| it.is_err()));
     assert_eq!(on_call::open_link(&mut state, "oncall-4817"), Some(Ok(())));
@@ -289,7 +290,7 @@ fn has_unexplained_standout(debrief: &Debrief, report: &Report) -> bool {
     let is_cleared = |name| {
         text.contains(&format!("{name} was healthy")) || text.contains(&format!("Healthy {name}"))
     };
-    system == crate::oncall::System::Services
+    system == faultlab_course::oncall::System::Services
         && system
             .nodes_except(&faulty)
             .into_iter()

@@ -16,6 +16,11 @@
 //! border       the keys
 //! ```
 
+use faultlab_analysis::narration::walkthrough::{Maxim, wording};
+use faultlab_protocols::faults::{Class, TargetKind, Variant};
+use faultlab_sim::Address;
+use faultlab_sim::collections::SmallMap;
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Margin, Rect};
 use ratatui::style::{Modifier, Style};
@@ -23,13 +28,7 @@ use ratatui::text::Span;
 use ratatui::widgets::{Block, BorderType, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use crate::english;
-use crate::faults::{Class, TargetKind, Variant};
-use crate::narration::walkthrough::{Maxim, wording};
-use crate::sim::Address;
-use crate::sim::collections::SmallMap;
-use crate::tui::input::command::Command;
-use crate::tui::input::command::UP_DOWN;
+use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::input::fault_keys;
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::{Drawn, Pane, Selection};

@@ -295,7 +295,7 @@ fn rebinding_help(context: &Context<'_>) -> Option<String> {
 mod tests {
     use super::*;
     use crate::tui::app::state::State;
-    use crate::tui::screen_context::startup_options::{Options, Start};
+    use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 
     fn lines(state: &State, width: usize) -> Vec<String> {
         let context = state.context();
@@ -307,7 +307,7 @@ mod tests {
 
     #[test]
     fn help_names_every_action_with_its_keys() {
-        let mut state = State::new(Start::Home, Options::default());
+        let mut state = State::new(StartScreen::Home, StartupOptions::default());
         state.open_first_run();
         let text: Vec<String> = lines(&state, 200);
         for entry in crate::tui::app::commands::lab::LAB.iter().filter(|it| it.command.is_of_lab())
@@ -320,11 +320,11 @@ mod tests {
 
     #[test]
     fn help_names_the_keymap_file_and_its_example_is_valid() {
-        let options = Options {
+        let options = StartupOptions {
             keys: Some(("/my/keys.ron".to_owned(), String::new())),
-            ..Options::default()
+            ..StartupOptions::default()
         };
-        let state = State::new(Start::Home, options);
+        let state = State::new(StartScreen::Home, options);
         let text = rebinding_help(&state.context()).expect("there is a file");
         assert!(text.starts_with("To change keys, edit /my/keys.ron."), "{text}");
         let example = &text[text.find('{').expect("it begins")..=text.find('}').expect("it ends")];

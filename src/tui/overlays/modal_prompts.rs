@@ -1,9 +1,9 @@
 //! Modal prompts: choose a fault variant, a branch or a comparison run, enter text, or confirm
 //! leaving a run.
 
+use faultlab_lab::Session;
 use tui_input::Input;
 
-use crate::lab::Session;
 use crate::tui::input::command::Command;
 use crate::tui::lab::comparison_menu::MenuRow;
 

@@ -7,25 +7,24 @@
 
 use std::borrow::Cow;
 
+use faultlab_assets::THEMES;
+use faultlab_course::lessons::glossary::{self, Term, contains_words};
+use faultlab_lab::parse::translate_ron_errors::same_name;
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::what_if::settings::Setting;
+use faultlab_lessons::LESSONS;
+use faultlab_sim::Address;
+use faultlab_sim::script::Sentence;
 use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher};
 use tui_input::Input;
 
-pub(crate) use super::palette_drawing::draw;
-use crate::lab::parse::translate_ron_errors::same_name;
-use crate::lab::scenario::builtin;
-use crate::lab::what_if::settings::Setting;
-use crate::lessons::glossary::{Term, contains_words};
-use crate::lessons::{LESSONS, glossary};
-use crate::sim::Address;
-use crate::sim::script::Sentence;
 use crate::tui::home::places;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, command_names, fault_keys, type_into};
 use crate::tui::lab::setting_form::Entry;
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen_context::{Context, SearchEntry};
-use crate::tui::widgets::theme::THEMES;
 
 /// Maximum length of a search, in characters.
 const QUERY_MAX: usize = 64;
@@ -412,15 +411,16 @@ impl Search<'_> {
 
 #[cfg(test)]
 mod tests {
+    use faultlab_protocols::faults::FAULTS;
+
     use super::*;
-    use crate::faults::FAULTS;
     use crate::tui::app::controllers::palette_keys::find;
     use crate::tui::app::state::State;
-    use crate::tui::screen_context::startup_options::{HomeEntry, Options, Start};
+    use crate::tui::screen_context::startup_options::{HomeEntry, StartScreen, StartupOptions};
 
     #[test]
     fn a_part_of_a_name_finds_the_action_and_its_key() {
-        let mut state = State::new(Start::Home, Options::default());
+        let mut state = State::new(StartScreen::Home, StartupOptions::default());
         state.open_first_run();
         let first = |query: &str| find(&state, query).into_iter().next().expect("something");
         assert_eq!(
@@ -440,7 +440,7 @@ mod tests {
             status: None,
             description: String::new(),
         };
-        let mut state = State::new(Start::Home, Options::default());
+        let mut state = State::new(StartScreen::Home, StartupOptions::default());
         state.home.listed = Some(vec![listed("leader-crash", "raft"), listed("pbft-s1", "pbft")]);
         // Search twice, first without an open run and then with one. An open run makes the fault
         // actions available, which could change the ranking.
@@ -459,7 +459,7 @@ mod tests {
 
     #[test]
     fn every_variant_of_every_fault_is_offered() {
-        let state = State::new(Start::Home, Options::default());
+        let state = State::new(StartScreen::Home, StartupOptions::default());
         for class in FAULTS {
             for variant in class.variants {
                 let wanted = Choice::Command(Command::Inject(class.digit, variant.letter));

@@ -3,15 +3,15 @@
 //! It first asks for the protocol. If the current run has faults, it then asks whether to inject
 //! the same kinds of fault into the new run.
 
+use faultlab_analysis::narration::lab_experiments::ProtocolExperiments;
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{FaultStatus, Session, read_scenario};
+use faultlab_protocols::faults::{self, Variant};
+use faultlab_sim::Instant;
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::english;
-use crate::faults::{self, Variant};
-use crate::lab::scenario::builtin;
-use crate::lab::{FaultStatus, Session, read_scenario};
-use crate::narration::lab_experiments::ProtocolExperiments;
-use crate::sim::Instant;
 use crate::tui::input::command::{Command, Scope, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::Context;

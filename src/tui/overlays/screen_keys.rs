@@ -3,11 +3,10 @@
 //! Each screen states its commands as *offers*: a few related commands, such as "up" and "down",
 //! with one label and one description. This module looks up their keys.
 
+use faultlab_support::english;
 use itertools::Itertools;
 
-use crate::english;
-use crate::tui::input::command::TalkAction;
-use crate::tui::input::command::{ARROWS, CLASSES, Command, Scope};
+use crate::tui::input::command::{ARROWS, CLASSES, Command, Scope, TalkAction};
 use crate::tui::lab::Lab;
 use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::screen_context::Context;

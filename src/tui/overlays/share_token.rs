@@ -67,24 +67,23 @@ fn split_token(token: &str, width: usize, max_rows: usize) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use faultlab_lab::Replay;
     use ratatui::layout::Position;
 
     use super::*;
-    use crate::lab::Replay;
-    use crate::tui::app;
-    use crate::tui::app::draw;
     use crate::tui::app::state::State;
+    use crate::tui::app::{self, draw};
     use crate::tui::input::command::Command;
     use crate::tui::input::{Code, Event, Mouse};
-    use crate::tui::screen_context::startup_options::{Options, Start};
+    use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 
     #[test]
     fn token_stays_after_a_click_and_is_complete_and_replays_the_run() {
-        let share = |session: &crate::lab::Session| {
+        let share = |session: &faultlab_lab::Session| {
             Ok(Shared { token: Replay::of(session).to_token(), file: Some("kept.ron".to_owned()) })
         };
-        let options = Options { share, ..Options::default() };
-        let mut state = State::new(Start::Home, options);
+        let options = StartupOptions { share, ..StartupOptions::default() };
+        let mut state = State::new(StartScreen::Home, options);
         state.open_first_run();
         app::perform(&mut state, Command::Share);
         app::input(&mut state, Event::Mouse(Mouse::Press, Position::new(3, 23)));

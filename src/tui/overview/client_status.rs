@@ -8,21 +8,21 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::assessment::WAITING_MIN;
+use faultlab_lab::session::request_log::Status;
+use faultlab_lab::text::fault_descriptions::names;
+use faultlab_lab::{MilestoneEvent, incidents};
+use faultlab_protocols::oracles::Operation;
+use faultlab_protocols::oracles::finding::format_over_bound;
+use faultlab_sim::event_and_timer_text::format_duration;
+use faultlab_sim::{Address, EventId, NodeSnapshot, Op, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use crate::incidents;
-use crate::lab::MilestoneEvent;
-use crate::lab::assessment::WAITING_MIN;
-use crate::lab::session::request_log::Status;
-use crate::lab::text::fault_descriptions::names;
-use crate::oracles::Operation;
-use crate::sim::{Address, EventId, NodeSnapshot, Op, Span};
 use crate::tui::overview::summary::{RunSummary, request_history};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::{format_duration, format_over_bound};
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -5,24 +5,23 @@
 //! cluster, and `Chain` is the *lane chart*, in which each fault, error and failure has a row of
 //! bars on one time axis.
 
+use faultlab_analysis::causes::attribution::Blames;
+use faultlab_lab::text::durations::instant;
+use faultlab_lab::{Origin, Session};
 use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::summary::RunSummary;
 use super::{RowAllocator, cluster, draw_topology, lane_chart};
-use crate::causes::attribution::Blames;
-use crate::lab::{Origin, Session};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use crate::tui::views::{
     clients, cluster_title, diagnostic_log, draw_pane_border, events, inspector,
     messages_in_flight, pane_layout, timeline, too_small,
 };
-use crate::tui::widgets::assessment_text;
-use crate::tui::widgets::cells;
-use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::styled_row::{Row, first_fit};
 use crate::tui::widgets::theme::StyleRole;
+use crate::tui::widgets::{assessment_text, cells};
 
 /// The rows of the list of messages below the cluster, from which a link can be selected.
 const MESSAGE_ROWS: u16 = 3;

@@ -9,12 +9,13 @@
 //! steps might be a follower's timeout and the election of a new leader. It ends with a verdict on
 //! whether the cluster tolerated the fault. `Narration` is the position in the walkthrough.
 
+use faultlab_analysis::narration::shots::{Report, Shot};
+use faultlab_analysis::narration::walkthrough::{Fact, Walkthrough};
+use faultlab_protocols::oracles::Finding;
+use faultlab_protocols::protocols::common::diagram::Diagram;
+use faultlab_sim::Instant;
+
 use super::headline::Headline;
-use crate::lab::session::diagram::Diagram;
-use crate::narration::shots::{Report, Shot};
-use crate::narration::walkthrough::{Fact, Walkthrough};
-use crate::oracles::Finding;
-use crate::sim::Instant;
 
 /// The topic that the lab is showing, and how far the headline has got with it.
 #[derive(Clone, Debug, Default)]

@@ -1,18 +1,17 @@
 //! The top row of the overview: the run's title on the left, and its playback status, clock and
 //! seed on the right.
 
+use faultlab_lab::text::durations::instant;
+use faultlab_lab::{Session, incidents};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::summary::RunSummary;
 use super::{Controls, Picture};
-use crate::incidents;
-use crate::lab::Session;
 use crate::tui::views::cluster_title;
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -5,17 +5,18 @@
 
 use std::ops::Range;
 
+use faultlab_protocols::faults;
+use faultlab_protocols::oracles::finding::{format_exact, format_over_bound};
+use faultlab_sim::event_and_timer_text::format_duration;
+use faultlab_sim::{Instant, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::{Sparkline, SparklineBar, Widget};
 use unicode_width::UnicodeWidthStr;
 
 use super::summary::RunSummary;
-use crate::faults;
-use crate::sim::{Instant, Span};
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::{format_duration, format_exact, format_over_bound};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum chart width for showing axis labels, which take up `GUTTER` columns.

@@ -12,32 +12,34 @@
 //! regions that can be clicked to `hits`.
 
 mod client_status;
-pub mod cluster;
+pub(crate) mod cluster;
 pub(crate) mod contrast;
 pub mod details;
 pub(crate) mod exercise_figure;
 pub(crate) mod focus;
-pub mod footer;
+pub(crate) mod footer;
 mod header;
 mod heading;
-pub mod headline;
+pub(crate) mod headline;
 pub(crate) mod illustration;
 pub(crate) mod lane_chart;
 mod latency_chart;
-pub mod observer_view;
+pub(crate) mod observer_view;
 pub(crate) mod rate_chart;
 mod request_totals;
 pub(crate) mod service_graph;
 mod service_levels;
 mod shown_topic;
-pub mod side_by_side;
-pub mod summary;
-pub mod talk_slides;
+pub(crate) mod side_by_side;
+pub(crate) mod summary;
+pub(crate) mod talk_slides;
 pub(crate) mod task;
 #[cfg(test)]
 mod tests;
 mod wordings;
 
+use faultlab_protocols::faults::Target;
+use faultlab_sim::{Address, EventId};
 use heading::Heading;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
@@ -50,13 +52,11 @@ use super::views::sequence_diagram;
 use super::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use super::widgets::big_text::Size;
 use super::widgets::theme::StyleRole;
-use crate::faults::Target;
-use crate::sim::{Address, EventId};
-use crate::tui::widgets::key_row::KeySpot;
+use crate::tui::widgets::cells;
+use crate::tui::widgets::key_row::{self, KeySpot};
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::Theme;
-use crate::tui::widgets::{cells, key_row};
 
 /// Minimum size of the overview, as (columns, rows). Smaller terminals show the multi-pane layout
 /// instead.

@@ -9,6 +9,11 @@
 
 use std::collections::BTreeMap;
 
+use faultlab_lab::text::durations::{ago, instant};
+use faultlab_lab::trace_queries::received_messages::{self, LatestMessage};
+use faultlab_lab::{Kind, Milestone, Session};
+use faultlab_sim::event_and_timer_text::format_duration;
+use faultlab_sim::{Address, Instant, NodeSnapshot, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -17,12 +22,8 @@ use super::side_by_side::Lane;
 use super::summary::RunSummary;
 use super::wordings::{Wordings, put_fitting};
 use super::{Controls, RowAllocator, clear_screen, footer, header};
-use crate::lab::trace_queries::received_messages::{self, LatestMessage};
-use crate::lab::{Kind, Milestone, Session};
-use crate::sim::{Address, Instant, NodeSnapshot, Span};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::{ago, format_duration, instant};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum width per run for drawing runs side by side. With less width, they are stacked.

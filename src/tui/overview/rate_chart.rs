@@ -3,10 +3,10 @@
 //! A *series* is one kind of count, such as retries. Its band has the name on the left, a bar for
 //! each second so far, and the latest rate after the last bar.
 
+use faultlab_course::lessons::course::picture::Chart;
+use faultlab_lab::text::typography::bar_cell;
 use ratatui::layout::Rect;
 
-use crate::lab::text::typography::bar_cell;
-use crate::lessons::course::picture::Chart;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -1,11 +1,13 @@
 //! The line that counts a compared run's requests, such as "3 requests timed out, 40 completed".
 
+use faultlab_protocols::oracles::finding::format_over_bound;
+use faultlab_sim::event_and_timer_text::format_duration;
+use faultlab_sim::{Instant, Span};
+use faultlab_support::english;
+
 use super::summary::RunSummary;
 use super::wordings::Wordings;
-use crate::english;
-use crate::sim::{Instant, Span};
 use crate::tui::widgets::assessment_text;
-use crate::tui::widgets::event_glyphs::{format_duration, format_over_bound};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Describes the requests since `summary.since`. Unless that is the start of the run, the longer

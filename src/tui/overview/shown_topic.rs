@@ -6,19 +6,21 @@
 //! `Shot`, the lab's plan for showing it. After a jump in time there is no shot, and
 //! `unplanned_diagram` chooses the topic.
 
+use faultlab_analysis::narration::shots::{Shot, Timeout};
+use faultlab_analysis::narration::subject::topic_of;
+use faultlab_analysis::narration::walkthrough::Citation;
+use faultlab_lab::Session;
+use faultlab_lab::assessment::State;
+use faultlab_lab::text::durations::instant;
+use faultlab_lab::trace_queries::topics;
+use faultlab_protocols::oracles::Subject;
+use faultlab_protocols::protocols::common::diagram::Diagram;
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{Address, EventId, EventKind, RunningTimer, Span};
+
 use super::focus::Focus;
 use super::summary::RunSummary;
-use crate::lab::Session;
-use crate::lab::assessment::State;
-use crate::lab::session::diagram::Diagram;
-use crate::lab::trace_queries::topics;
-use crate::narration::shots::{Shot, Timeout, Topic};
-use crate::narration::subject::topic_of;
-use crate::narration::walkthrough::Citation;
-use crate::oracles::Subject;
-use crate::sim::{Address, EventId, EventKind, RunningTimer, Span};
 use crate::tui::views::view_inputs::RunView;
-use crate::tui::widgets::event_glyphs::instant;
 
 /// The most trace records that `latest_request` searches.
 const SEARCH_MAX: usize = 200;

@@ -13,6 +13,13 @@
 //! timeline of faults, errors and failures. Headlines are hidden while a question is open,
 //! because they could reveal the answer.
 
+use faultlab_lab::session::lockstep_comparison::Divergence;
+use faultlab_lab::text::durations::instant;
+use faultlab_lab::text::fault_descriptions;
+use faultlab_lab::text::trace_record::{Tense, sentence};
+use faultlab_lab::{ComparisonRun, Names, Session, incidents};
+use faultlab_sim::{EventId, Span};
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -26,18 +33,10 @@ use super::{
     Controls, Picture, RowAllocator, clear_screen, client_status, draw_topology, footer, header,
     lane_chart, request_totals,
 };
-use crate::english;
-use crate::incidents;
-use crate::lab::session::lockstep_comparison::Divergence;
-use crate::lab::text::fault_descriptions;
-use crate::lab::text::trace_record::{Tense, sentence};
-use crate::lab::{ComparisonRun, Names, Session};
-use crate::sim::{EventId, Span};
 use crate::tui::views::sequence_diagram;
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::theme::StyleRole;
 

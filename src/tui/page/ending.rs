@@ -1,7 +1,8 @@
 //! Lays out the last page of a lesson, a review or the exam: labels on the left, and their text on
 //! the right.
 
-use crate::lessons::Practice;
+use faultlab_course::lessons::Practice;
+
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -34,7 +35,7 @@ pub(crate) fn practice(exercise: Practice) -> String {
     match exercise {
         Practice::OnCall => "An on-call case of a class that you have met.".to_owned(),
         Practice::Brief(name) => {
-            let title = crate::design::find(name).map_or("", |brief| &brief.title);
+            let title = faultlab_course::design::find(name).map_or("", |brief| &brief.title);
             format!("A design brief: {title}.")
         }
     }

@@ -4,13 +4,12 @@
 pub(crate) mod choices;
 pub(crate) mod ending;
 
+use faultlab_course::lessons::course::player::StepCount;
 use ratatui::layout::Rect;
 
-use crate::lessons::course::player::StepCount;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_bottom;
-use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::{Spans, draw_rows};
+use crate::tui::widgets::spans::{self, Spans, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The largest size of a page. A larger screen centres it, so that the text stays close to its

@@ -6,28 +6,28 @@
 //! The screen starts on the score. From there the learner pages through the missed questions, each
 //! of which is redrawn with its dashboard or diagram, and returns to the score after the last.
 
+use faultlab_course::lessons::format::ExerciseStep;
+use faultlab_course::lessons::progress::Answer;
+use faultlab_course::lessons::tutor::marked_exam::MarkedExam;
+use faultlab_course::lessons::tutor::spaced_review::built_in;
+use faultlab_course::lessons::tutor::{Halves, Score};
+use faultlab_course::lessons::{self, LessonProgress};
+use faultlab_course::oncall::Class;
+use faultlab_course::oncall::case::number::CaseNumber;
+use faultlab_course::oncall::course::exam_case;
+use faultlab_lessons::{COURSE as LESSON_COUNT, EXAM, LESSONS};
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::missed_case::MissedCase;
 use super::missed_decision::MissedDecision;
 use super::{Section, draw_frame, draw_sections, read_aloud};
-use crate::english;
-use crate::lessons::format::ExerciseStep;
-use crate::lessons::progress::Answer;
-use crate::lessons::tutor::Halves;
-use crate::lessons::tutor::Score;
-use crate::lessons::tutor::marked_exam::MarkedExam;
-use crate::lessons::tutor::spaced_review::built_in;
-use crate::lessons::{self, COURSE as LESSON_COUNT, EXAM, LESSONS, LessonProgress};
-use crate::oncall::Class;
-use crate::oncall::case::number::CaseNumber;
-use crate::oncall::course::exam_case;
 use crate::tui::input::command::{Command, LEFT_RIGHT, Scope};
 use crate::tui::page;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
-use crate::tui::screen_context::startup_options::Options;
+use crate::tui::screen_context::startup_options::StartupOptions;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::scroll::PAGE_ROWS;
@@ -93,7 +93,7 @@ pub(crate) struct ExamResult {
 
 impl ExamResult {
     /// Returns the result of the latest finished attempt, if there is one.
-    pub fn of(saved: &LessonProgress, options: &Options) -> Option<ExamResult> {
+    pub fn of(saved: &LessonProgress, options: &StartupOptions) -> Option<ExamResult> {
         let exam = MarkedExam::latest(built_in(EXAM)?, saved)?;
         let lessons = LESSONS[..LESSON_COUNT].iter();
         let resume_point = &saved.resume_point;

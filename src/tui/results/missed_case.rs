@@ -7,15 +7,15 @@
 //! failure class (the *diagnosis*) and the node. *Probes* are extra checks that the learner can run
 //! first.
 
+use faultlab_course::lessons::course::format::Panel;
+use faultlab_course::oncall::Class;
+use faultlab_course::oncall::case::Case;
+use faultlab_course::oncall::case::dealer::Dealer;
+use faultlab_course::oncall::case::number::CaseNumber;
+use faultlab_course::oncall::investigation::{Dashboard, Investigation};
+use faultlab_support::english;
 use ratatui::layout::Rect;
 
-use crate::english;
-use crate::lessons::course::format::Panel;
-use crate::oncall::Class;
-use crate::oncall::case::Case;
-use crate::oncall::case::dealer::Dealer;
-use crate::oncall::case::number::CaseNumber;
-use crate::oncall::investigation::{Dashboard, Investigation};
 use crate::tui::oncall::{excerpt, text};
 use crate::tui::page;
 use crate::tui::screen_context::Context;

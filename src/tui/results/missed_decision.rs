@@ -4,11 +4,11 @@
 //! draws a lesson's step from a `Lab`, the state of an open run. This page therefore builds a lab
 //! that is positioned at the question, and replaces the step's text with the feedback.
 
+use faultlab_course::lessons::page_content::Block;
+use faultlab_course::lessons::tutor::marked_exam::MarkedQuestion;
+use faultlab_lessons::EXAM;
 use ratatui::layout::Rect;
 
-use crate::lessons::EXAM;
-use crate::lessons::page_content::Block;
-use crate::lessons::tutor::marked_exam::MarkedQuestion;
 use crate::tui::exercise;
 use crate::tui::lab::Lab;
 use crate::tui::lab::exercise_controller::ExerciseController;

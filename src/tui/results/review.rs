@@ -1,13 +1,13 @@
 //! The page that ends a review, a quiz on earlier lessons: its score, and the date of the next one.
 
+use faultlab_course::lessons;
+use faultlab_support::english;
 use jiff::Span;
 use jiff::civil::{Date, date};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{Section, draw_frame, draw_sections, read_aloud};
-use crate::english;
-use crate::lessons;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::lab::exercise_controller::ReviewAnswer;
 use crate::tui::page;

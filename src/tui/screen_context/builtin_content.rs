@@ -1,26 +1,26 @@
 //! The built-in lessons and scenarios that the home screen lists and opens, in both the terminal
 //! and web builds.
 //!
-//! The functions that open something return a `Start`, which tells the UI what to show. A *replay
+//! The functions that open something return a `StartScreen`, which tells the UI what to show. A *replay
 //! token* is a string that encodes a whole run, and an *incident* is the model of a real outage.
 
 use std::collections::BTreeMap;
 
-pub(crate) use super::startup_options::LessonStatus;
-use super::startup_options::{EntryKind, HomeEntry, Start};
-use crate::english;
-use crate::incidents;
-use crate::lab::parse::name_lookup;
-use crate::lab::replay::{ReplayError, token};
-use crate::lab::run_source::SEED;
-use crate::lab::scenario::builtin;
-use crate::lab::{Reopened, Replay, RunSource, read_scenario};
-use crate::lessons::glossary::See;
-use crate::lessons::short_path::{self, Stop};
-use crate::lessons::{LESSONS, LessonProgress};
-use crate::talks::Talk;
+use faultlab_course::lessons::glossary::See;
+use faultlab_course::lessons::short_path::{self, Stop};
+use faultlab_course::lessons::{self, LessonProgress};
+use faultlab_course::talks::{self, Talk};
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::replay::{ReplayError, token};
+use faultlab_lab::run_source::SEED;
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{Reopened, Replay, RunSource, incidents, read_scenario};
+use faultlab_lessons::LESSONS;
+use faultlab_support::english;
+
+use super::startup_options::LessonStatus;
+use super::startup_options::{EntryKind, HomeEntry, StartScreen};
 use crate::tui::talk::presenter::Presenter;
-use crate::{lessons, talks};
 
 /// The name of the home screen entry that starts a review of the lesson questions that are due.
 pub(crate) const REVIEW_ENTRY: &str = "review";
@@ -100,25 +100,25 @@ pub(crate) fn example_label(see: &See) -> String {
 }
 
 /// Opens the lesson or scenario that demonstrates a glossary term.
-pub(crate) fn open_example(see: &See) -> Result<Start, String> {
+pub(crate) fn open_example(see: &See) -> Result<StartScreen, String> {
     match see {
-        See::Lesson(name) => Ok(Start::Lesson(name.clone())),
+        See::Lesson(name) => Ok(StartScreen::Lesson(name.clone())),
         See::Scenario(name) => named(name),
     }
 }
 
 /// Opens a built-in incident, with the seed that matches its documented timeline.
-pub(crate) fn open_incident(name: &str) -> Result<Start, String> {
+pub(crate) fn open_incident(name: &str) -> Result<StartScreen, String> {
     let incident =
         incidents::find(name).ok_or_else(|| format!("There is no incident `{name}`."))?;
-    Ok(Start::lab(incident.scenario().clone(), incident.seed, name))
+    Ok(StartScreen::lab(incident.scenario().clone(), incident.seed, name))
 }
 
 /// Returns the title of an incident: `Facebook 2021` for `facebook-2021`.
 pub(crate) fn incident_title(name: &str) -> String {
     // Take the company's name from the incident file's title, because `name` is lower-case and
     // would lose capitals such as those in `GitHub`.
-    let file = incidents::INCIDENTS.iter().find(|(known, _)| *known == name);
+    let file = faultlab_assets::INCIDENTS.iter().find(|(known, _)| *known == name);
     if let Some((_, source)) = file
         && let Some(title) = builtin::field(source, "title")
         && let Some((company, _)) = title.split_once(',')
@@ -145,7 +145,7 @@ fn find_talk(name: &str) -> Result<Talk, String> {
 }
 
 /// Opens a built-in talk or a replay token at its start, or with `/4` after it at that step.
-pub(crate) fn open_talk(link: &str) -> Result<Start, String> {
+pub(crate) fn open_talk(link: &str) -> Result<StartScreen, String> {
     let mut name = link;
     let mut step = None;
     if let Some((before_slash, after_slash)) = link.rsplit_once('/')
@@ -162,18 +162,18 @@ pub(crate) fn open_talk(link: &str) -> Result<Start, String> {
     if presenter.talk.slides.is_empty() {
         return Err("There is nothing to present.".to_owned());
     }
-    Ok(Start::Talk(Box::new(presenter)))
+    Ok(StartScreen::Talk(Box::new(presenter)))
 }
 
 /// Opens the scenario of a talk's homework, with its task.
-pub(crate) fn open_homework(talk: &Talk, seed: Option<u64>) -> Result<Start, String> {
+pub(crate) fn open_homework(talk: &Talk, seed: Option<u64>) -> Result<StartScreen, String> {
     let homework = talk
         .homework
         .as_ref()
         .ok_or_else(|| format!("the talk \"{}\" has no homework", talk.title))?;
     let text = builtin::find(&homework.scenario).unwrap_or_default();
     let scenario = read_scenario(&homework.scenario, text).map_err(|report| report.to_string())?;
-    Ok(Start::Homework {
+    Ok(StartScreen::Homework {
         scenario: Box::new(scenario),
         seed: seed.unwrap_or(SEED),
         homework: Box::new(homework.clone()),
@@ -196,10 +196,10 @@ pub fn scenarios() -> Vec<HomeEntry> {
 
 /// Returns what to open for a home screen entry that is a lesson or the review of due questions.
 /// Returns `None` for other kinds of entry.
-pub fn lesson(kind: EntryKind, name: &str) -> Option<Start> {
+pub fn lesson(kind: EntryKind, name: &str) -> Option<StartScreen> {
     match kind {
-        EntryKind::Lesson if name == REVIEW_ENTRY => Some(Start::Review),
-        EntryKind::Lesson => Some(Start::Lesson(name.to_owned())),
+        EntryKind::Lesson if name == REVIEW_ENTRY => Some(StartScreen::Review),
+        EntryKind::Lesson => Some(StartScreen::Lesson(name.to_owned())),
         EntryKind::Scenario | EntryKind::Replay => None,
     }
 }
@@ -209,7 +209,7 @@ pub fn lesson(kind: EntryKind, name: &str) -> Option<Start> {
 /// # Errors
 /// Fails if the token is invalid or the name is unknown. The message suggests a similar name if
 /// there is one.
-pub fn named(argument: &str) -> Result<Start, String> {
+pub fn named(argument: &str) -> Result<StartScreen, String> {
     if let Some(link) = argument.strip_prefix(TALK_LINK) {
         return open_talk(link);
     }
@@ -224,42 +224,49 @@ pub fn named(argument: &str) -> Result<Start, String> {
         let loosely = true;
         RunSource::find(argument, loosely).ok_or_else(|| unknown_run_message(argument))?
     };
-    source.and_then(|source| Start::of(source, None)).map_err(|error| error.to_string())
+    source.and_then(|source| StartScreen::of(source, None)).map_err(|error| error.to_string())
 }
 
 fn unknown_run_message(argument: &str) -> String {
-    let names: Vec<&str> = builtin::SCENARIOS.iter().map(|(name, _)| *name).collect();
+    let names: Vec<&str> = faultlab_assets::SCENARIOS.iter().map(|(name, _)| *name).collect();
     name_lookup::unknown("run", argument, "a scenario name or a replay token", &names)
 }
 
-impl Start {
+impl StartScreen {
     /// Opens the text of a scenario or replay file. A scenario uses the seed that it was saved
     /// with.
     ///
     /// # Errors
     /// Fails if the text is invalid, or if a saved run cannot be replayed.
-    pub fn of_file(name: &str, text: &str) -> Result<Start, ReplayError> {
-        Start::of(RunSource::read(name, text)?, crate::lab::scenario::script::saved_seed(text))
+    pub fn of_file(name: &str, text: &str) -> Result<StartScreen, ReplayError> {
+        StartScreen::of(
+            RunSource::read(name, text)?,
+            faultlab_lab::scenario::script::saved_seed(text),
+        )
     }
 
     /// Opens a scenario or replay. A scenario uses `seed`, or its default seed if that is `None`.
     ///
     /// # Errors
     /// Fails if a saved run cannot be replayed.
-    pub fn of(source: RunSource, seed: Option<u64>) -> Result<Start, ReplayError> {
+    pub fn of(source: RunSource, seed: Option<u64>) -> Result<StartScreen, ReplayError> {
         Ok(match source {
             RunSource::Scenario(name, described) => {
                 let default_seed =
                     incidents::of(&described.scenario).map_or(SEED, |incident| incident.seed);
-                Start::ScenarioFile { file: described, seed: seed.unwrap_or(default_seed), name }
+                StartScreen::ScenarioFile {
+                    file: described,
+                    seed: seed.unwrap_or(default_seed),
+                    name,
+                }
             }
             RunSource::Replay(replay) => {
                 let name = replay.name().unwrap_or("replay").to_owned();
                 let Reopened { session, divergence } = replay.reopen()?;
                 let session = Box::new(session);
                 match divergence {
-                    None => Start::Replay { session, name },
-                    Some(divergence) => Start::Reopened { session, name, divergence },
+                    None => StartScreen::Replay { session, name },
+                    Some(divergence) => StartScreen::Reopened { session, name, divergence },
                 }
             }
         })

@@ -5,14 +5,14 @@
 
 use std::iter;
 
+use faultlab_course::talks::homework_grading;
+use faultlab_protocols::faults::Target;
+use faultlab_sim::Span;
+
 use super::Context;
 use super::footer::Footer;
 use super::screen::Offer;
-use crate::faults::Target;
-use crate::sim::Span;
-use crate::talks::homework_grading;
-use crate::tui::input::command::TalkAction;
-use crate::tui::input::command::{Command, MILESTONES, SMALLER_LARGER};
+use crate::tui::input::command::{Command, MILESTONES, SMALLER_LARGER, TalkAction};
 use crate::tui::lab::Lab;
 use crate::tui::lab::build_control_hints::{key_hint, target_key_hint};
 use crate::tui::overview::{Controls, Picture};

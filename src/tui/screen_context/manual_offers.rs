@@ -3,8 +3,9 @@
 //!
 //! Each `Offer` is a key's commands, its label in the footer, and its description in the help.
 
-use crate::lab::assessment::Assessment;
-use crate::oracles::Finding;
+use faultlab_lab::assessment::Assessment;
+use faultlab_protocols::oracles::Finding;
+
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, MILESTONES, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::Context;

@@ -16,9 +16,9 @@ pub(crate) mod run_offers;
 pub(crate) mod screen;
 pub mod startup_options;
 
-use startup_options::{HomeEntry, Options};
+use faultlab_analysis::causes::Chain;
+use startup_options::{HomeEntry, StartupOptions};
 
-use crate::causes::Chain;
 use crate::tui::input::keymap::{Hints, Keymap};
 use crate::tui::lab::Lab;
 use crate::tui::lab::setting_form::SettingForm;
@@ -115,7 +115,7 @@ pub(crate) struct Context<'a> {
     pub is_in_home_list: bool,
     pub practice: &'a Practice,
     /// The user's progress in the 30-minute introduction to the course.
-    pub short_path: builtin_content::LessonStatus,
+    pub short_path: startup_options::LessonStatus,
     /// The talk in progress.
     pub presenter: Option<&'a Presenter>,
     /// The lessons, scenarios and saved runs that can be opened.
@@ -124,7 +124,7 @@ pub(crate) struct Context<'a> {
     pub settings: Option<&'a Result<SettingForm, &'static str>>,
     /// The message currently shown to the user.
     pub toast: Option<&'a str>,
-    pub options: &'a Options,
+    pub options: &'a StartupOptions,
     pub keymap: &'a Keymap,
     pub theme: &'a Theme,
     /// The terminal size in columns and rows.

@@ -6,13 +6,13 @@
 use std::any::Any;
 use std::fmt::Debug;
 
+use faultlab_course::lessons::progress::Answer;
+use faultlab_course::lessons::short_path::Stop;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::Context;
-use super::startup_options::Start;
-use crate::lessons::progress::Answer;
-use crate::lessons::short_path::Stop;
+use super::startup_options::StartScreen;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::front::Front;
@@ -129,7 +129,7 @@ pub(crate) enum Request {
     /// Show a message to the user.
     Notify(String),
     /// Open a run or a lesson, from which Esc returns to this screen.
-    Open(Start),
+    Open(StartScreen),
     /// Replace the open run. If that is not saved, the user is asked to confirm.
     Run(Box<Lab>),
     /// Like `Run`, but without confirmation, because the screen has already asked.

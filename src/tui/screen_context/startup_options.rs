@@ -2,16 +2,16 @@
 
 use std::path::PathBuf;
 
-use crate::lab::Homework;
-use crate::lab::scenario::builtin;
-use crate::lab::{ReplayDivergence, Scenario, ScenarioFile, Session, read_scenario};
-use crate::lessons::LessonProgress;
-use crate::talks::SavedTalk;
+use faultlab_course::lessons::LessonProgress;
+use faultlab_course::talks::SavedTalk;
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{Homework, ReplayDivergence, Scenario, ScenarioFile, Session, read_scenario};
+
 use crate::tui::talk::presenter::Presenter;
 
 /// The screen or run that the UI should open.
 #[derive(Debug)]
-pub enum Start {
+pub enum StartScreen {
     /// The home screen.
     Home,
     /// A new run of a scenario.
@@ -61,16 +61,16 @@ pub enum Start {
     #[doc(hidden)]
     Incident {
         /// The incident definition that determines how the run is displayed.
-        incident: &'static crate::incidents::Incident,
+        incident: &'static faultlab_lab::incidents::Incident,
         /// The run that the incident view displays.
-        run: Box<Start>,
+        run: Box<StartScreen>,
     },
 }
 
-impl Start {
-    /// Creates a `Start::Lab` for a new run.
-    pub fn lab(scenario: Scenario, seed: u64, name: impl Into<String>) -> Start {
-        Start::Lab { scenario: Box::new(scenario), seed, name: name.into() }
+impl StartScreen {
+    /// Creates a `StartScreen::Lab` for a new run.
+    pub fn lab(scenario: Scenario, seed: u64, name: impl Into<String>) -> StartScreen {
+        StartScreen::Lab { scenario: Box::new(scenario), seed, name: name.into() }
     }
 }
 
@@ -140,7 +140,7 @@ pub struct Shared {
 /// Settings for the UI, and the callbacks through which it performs file I/O.
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a setting of its own")]
-pub struct Options {
+pub struct StartupOptions {
     /// Name of the theme.
     pub theme: String,
     /// Whether to disable colours, as `NO_COLOR` requests.
@@ -158,7 +158,7 @@ pub struct Options {
     /// Lists the home screen entries.
     pub list_home_entries: fn() -> Vec<HomeEntry>,
     /// Opens a home screen entry, or returns an error message.
-    pub open: fn(EntryKind, &str) -> Result<Start, String>,
+    pub open: fn(EntryKind, &str) -> Result<StartScreen, String>,
     /// Saves a run and creates its replay token, or returns an error message.
     pub share: fn(&Session) -> Result<Shared, String>,
     /// Loads a lesson's saved progress, or returns an error message if it is corrupt.
@@ -181,9 +181,9 @@ pub struct Options {
     pub panic_key: bool,
 }
 
-impl Default for Options {
-    fn default() -> Options {
-        Options {
+impl Default for StartupOptions {
+    fn default() -> StartupOptions {
+        StartupOptions {
             theme: "default".to_owned(),
             no_colour: false,
             true_colour: true,
@@ -217,7 +217,7 @@ pub fn first_run() -> Scenario {
     read_scenario(builtin::DEFAULT, text).expect("built-in scenarios are valid")
 }
 
-impl Options {
+impl StartupOptions {
     /// Reads the progress of a lesson. Unlike `progress`, this ignores a damaged file.
     pub(crate) fn saved(&self, lesson: &str) -> LessonProgress {
         self.load_progress(lesson).unwrap_or_default()

@@ -3,11 +3,11 @@
 //! Every talk follows the same rules: the first slide gives the topic and defines its terms, a
 //! question appears above a diagram without a headline, and the start of a new run is announced.
 
+use faultlab_course::talks::TalkPosition;
+use faultlab_lab::incidents;
 use itertools::Itertools;
 
 use super::presenter::{Presenter, TalkMode, is_playing_to_stop};
-use crate::incidents;
-use crate::talks::TalkPosition;
 use crate::tui::lab::Lab;
 use crate::tui::overview::talk_slides::caption::{AnswerOption, Card};
 use crate::tui::overview::talk_slides::{Page, vote_chart};

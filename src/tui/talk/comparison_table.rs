@@ -6,18 +6,19 @@
 //! Some cells quote the run's *headline*, the text at the top of the lab's overview: a status such
 //! as `NO LEADER`, followed by two sentences.
 
-use crate::english;
-use crate::incidents;
-use crate::incidents::IncidentRun;
-use crate::lab::Session;
-use crate::lab::assessment::State;
-use crate::sim::Instant;
+use faultlab_lab::Session;
+use faultlab_lab::assessment::State;
+use faultlab_lab::incidents::{self, IncidentRun};
+use faultlab_protocols::oracles::finding::format_over_bound;
+use faultlab_sim::Instant;
+use faultlab_sim::event_and_timer_text::format_duration;
+use faultlab_support::english;
+
 use crate::tui::overview::headline::Headline;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::talk_slides::Row;
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::assessment_text as text;
-use crate::tui::widgets::event_glyphs::{format_duration, format_over_bound};
 use crate::tui::widgets::theme::StyleRole;
 
 /// A text and its style.

@@ -11,15 +11,16 @@
 
 use std::collections::BTreeMap;
 
+use faultlab_course::lessons::course::format::Member;
+use faultlab_course::talks::cast::{CastPlayer, RenderedCast};
+use faultlab_course::talks::{Run, SavedTalk, Slide, Talk, TalkPosition, View, Votes};
+use faultlab_lab::incidents::TRIP_US;
+use faultlab_lab::{FaultStatus, Origin, Session};
+use faultlab_sim::Address;
+use faultlab_sim::collections::SmallMap;
+
 use super::comparison_table::table;
 use super::variant_runs::VariantRuns;
-use crate::incidents::TRIP_US;
-use crate::lab::{FaultStatus, Origin, Session};
-use crate::lessons::course::format::Member;
-use crate::sim::Address;
-use crate::sim::collections::SmallMap;
-use crate::talks::cast::{CastPlayer, RenderedCast};
-use crate::talks::{Run, SavedTalk, Slide, Talk, TalkPosition, View, Votes};
 use crate::tui::cast::motion;
 use crate::tui::input::command::TalkAction;
 use crate::tui::input::keymap::Keymap;

@@ -1,9 +1,9 @@
 //! Simulates the alternative runs (variants) that a slide of a talk shows side by side with its
 //! main run.
 
-use crate::lab::Session;
-use crate::sim::collections::SmallMap;
-use crate::talks::{Talk, TalkPosition};
+use faultlab_course::talks::{Talk, TalkPosition};
+use faultlab_lab::Session;
+use faultlab_sim::collections::SmallMap;
 
 /// A cache of the states of a talk's side-by-side runs, keyed by the position in the talk and the
 /// index of the run.

@@ -27,12 +27,13 @@ use super::worker::{self, Wait, Work};
 use super::{EXIT_SIGNAL_BASE, set_up_terminal};
 use crate::tui::app::controllers::open_home_selection;
 use crate::tui::app::draw;
-use crate::tui::app::state::{OpenScreen, Overlay, State};
+use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::forced_exit::{exit_now, finish_writes};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::input::paste_detection::InputItem;
 use crate::tui::input::restore_terminal::{HANGUP_EXIT_CODE, restore, set_mouse_capture};
 use crate::tui::input::{Event, Input, paste_detection};
+use crate::tui::screen_context::OpenScreen;
 
 /// Work this short may finish, and save its result, before Ctrl-c or a signal ends the program.
 const FINISHING_MAX: Duration = Duration::from_millis(200);

@@ -8,7 +8,7 @@ mod console;
 mod rescue;
 mod signal_thread;
 #[cfg(feature = "terminal")]
-pub mod signals;
+pub(crate) mod signals;
 // Public only for the benchmark of keys.
 #[doc(hidden)]
 pub mod worker;
@@ -35,7 +35,8 @@ use super::app::state::State;
 use super::input::command::Command;
 use super::input::paste_detection::InputItem;
 use super::input::{Code, Event, forced_exit};
-use super::screen_context::startup_options::{Options, Start};
+use super::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::app::controllers::talk_keys;
 use crate::tui::app::controllers::{load_user_lessons, navigate_talk};
 use crate::tui::input::restore_terminal::{
     HANGUP_EXIT_CODE, IS_RAW_MODE, restore, set_mouse_capture,
@@ -54,21 +55,11 @@ const EXIT_BAD_INPUT: u8 = 2;
 /// By the shell's convention, the exit code after a signal is this plus the signal's number.
 const EXIT_SIGNAL_BASE: u8 = 128;
 
-/// Runs the UI until the user quits. The caller must install `color_eyre` first, so that a panic is
-/// reported after the terminal has been restored.
-///
-/// # Errors
-/// Fails on a terminal I/O error. If there is no terminal, prints one line to standard error and
-/// returns exit code 2 instead.
-pub fn run(start: Start, options: Options) -> Result<ExitCode> {
-    run_prepared(start, options, WITHOUT_TERMINAL, &|_| {})
-}
-
-/// Like [`run`], but lets `prepare` open a screen that `Start` has no variant for. If there is
-/// no terminal, the error message suggests the command `alternative`.
+/// Runs the UI until the user quits. `prepare` may open a screen that `StartScreen` has no variant
+/// for. If there is no terminal, the error message suggests the command `alternative`.
 pub(crate) fn run_prepared(
-    start: Start,
-    options: Options,
+    start: StartScreen,
+    options: StartupOptions,
     alternative: &str,
     prepare: &(dyn Fn(&mut State) + Sync),
 ) -> Result<ExitCode> {
@@ -78,12 +69,12 @@ pub(crate) fn run_prepared(
     }
 
     install_logger();
-    let mut state = State::new(Start::Home, options);
+    let mut state = State::new(StartScreen::Home, options);
     // Resuming a lesson can take seconds, so `open` defers the first screen until the event loop
     // can show progress. It runs once, but must be `FnMut`, so it takes `start` from an `Option`.
     let mut start = Some(start);
     let mut open = |state: &mut State| {
-        state.open(start.take().unwrap_or(Start::Home));
+        state.open(start.take().unwrap_or(StartScreen::Home));
         prepare(state);
     };
 
@@ -300,7 +291,7 @@ fn apply_burst(state: &mut State, text: &str) -> bool {
     }
 
     // A talk (a slide presentation) gets the first chance to consume the line.
-    let is_taken_by_talk = navigate_talk::paste(state, line);
+    let is_taken_by_talk = talk_keys::paste(state, line);
     if !is_taken_by_talk {
         let typed = press_leading_palette_key(state, line);
         if !state.has_text_input() {

@@ -100,7 +100,7 @@ mod unix {
 }
 
 #[cfg(unix)]
-pub use unix::{Signals, can_be_continued};
+pub(crate) use unix::{Signals, can_be_continued};
 #[cfg(unix)]
 pub(super) use unix::{is_in_background, send_stop};
 
@@ -157,6 +157,6 @@ mod other {
 }
 
 #[cfg(not(unix))]
-pub use other::{Signals, can_be_continued};
+pub(crate) use other::{Signals, can_be_continued};
 #[cfg(not(unix))]
 pub(super) use other::{is_in_background, send_stop};

@@ -10,10 +10,10 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use faultlab_course::lessons::meter::Meter;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lessons::meter::Meter;
 use crate::tui::app;
 use crate::tui::app::state::State;
 use crate::tui::background::STACK_BYTES;
@@ -191,12 +191,12 @@ mod tests {
     use std::sync::Barrier;
 
     use super::*;
-    use crate::tui::{Options, Start};
+    use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 
     /// Presses Esc while work is blocked after `prepare`. Returns the progress line before and
     /// after the key, and whether the work counts as stopped.
     fn press_esc_after(prepare: fn(&Meter)) -> (Vec<String>, bool) {
-        let mut state = State::new(Start::Home, Options::default());
+        let mut state = State::new(StartScreen::Home, StartupOptions::default());
         let meter = state.app.meter.get_or_insert_default().clone();
         let barrier = Barrier::new(2);
         let mut work = |_: &mut State| {

@@ -16,22 +16,22 @@
 
 use std::cmp::Reverse;
 
+use faultlab_lab::session::outage_or_gray_failure::{self, Outage};
+use faultlab_lab::text::fault_descriptions;
+use faultlab_protocols::mechanisms;
+use faultlab_protocols::oracles::errors::gray_failure;
+use faultlab_protocols::oracles::state::observed_health::{
+    Cell, LATELY, MonitorConfig, NodeHealth, ObservedHealth,
+};
+use faultlab_protocols::oracles::{Subject, finding};
+use faultlab_sim::{Address, Instant, Span, event_and_timer_text};
+use faultlab_support::english;
 use ratatui::layout::Size;
 
 use super::name_value_row;
 use super::view_inputs::{RunView, ViewOptions};
-use crate::lab::session::outage_or_gray_failure;
-use crate::lab::session::outage_or_gray_failure::Outage;
-use crate::oracles::Subject;
-use crate::oracles::errors::gray_failure;
-use crate::oracles::state::observed_health::{
-    Cell, LATELY, MonitorConfig, NodeHealth, ObservedHealth,
-};
-use crate::sim::{Address, Instant, Span};
-use crate::tui::widgets::event_glyphs;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
-use crate::{english, mechanisms};
 
 /// Minimum width at which the health table includes the columns of durations.
 const WIDE_TABLE_WIDTH: u16 = 79;
@@ -191,7 +191,7 @@ pub(super) fn node_rows<'a>(
     let attempts = observed.users(node);
     let clients_see_failures = attempts.see_as_unhealthy();
     let style = if clients_see_failures { StyleRole::Failure } else { StyleRole::Text };
-    let period = event_glyphs::format_exact(LATELY);
+    let period = finding::format_exact(LATELY);
     let text = if attempts.all == 0 {
         format!("no attempts in the last {period}")
     } else {
@@ -234,12 +234,12 @@ pub(super) fn monitor_rows<'a>(
 
     let interval = format!(
         "{}, timeout {}",
-        event_glyphs::format_duration(spec.interval),
-        event_glyphs::format_duration(spec.timeout)
+        event_and_timer_text::format_duration(spec.interval),
+        event_and_timer_text::format_duration(spec.timeout)
     );
     rows.push(name_value_row(options, "interval", StyleRole::Text, interval));
     let failed_probes = english::count(spec.failure_threshold, "failed probe");
-    let detection_time = event_glyphs::format_duration(spec.within());
+    let detection_time = event_and_timer_text::format_duration(spec.within());
     let threshold = format!("after {failed_probes} in a row ({detection_time})");
     rows.push(name_value_row(options, "unhealthy", StyleRole::Text, threshold));
     rows
@@ -376,7 +376,7 @@ pub(super) fn monitor_summary<'a>(
         if has_problem {
             row.add(StyleRole::Muted, " · ");
         }
-        let names = event_glyphs::group(nodes.into_iter(), NODE_NAMES_MAX);
+        let names = fault_descriptions::group(nodes.into_iter(), NODE_NAMES_MAX);
         let (glyph, style) = status.mark();
         row.add(style, format!("{glyph} {names} {}: {probe} {description}", status.label()));
         has_problem = true;

@@ -6,16 +6,16 @@
 
 use std::cmp::Reverse;
 
+use faultlab_lab::text::trace_record;
+use faultlab_protocols::oracles::Operation;
+use faultlab_sim::{Address, EventId, Instant, Outcome, Span, event_and_timer_text};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use super::{client_vs_monitor_health, draw_pane_border, is_selected, scroll_of};
-use crate::oracles::Operation;
-use crate::sim::{Address, EventId, Instant, Outcome, Span};
-use crate::tui::widgets::styled_row::{Row, rows};
+use crate::tui::widgets::styled_row::{self, Row, rows};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// The column at which the requests start, after the client's name.
 const REQUEST_COLUMN: usize = 5;
@@ -180,7 +180,7 @@ pub(super) fn append_outcome(row: &mut Row<'_>, request: &Operation, run: &RunVi
         // The client gave up without a response.
         row.add(
             StyleRole::Failure,
-            format!("✗ {}", event_glyphs::gave_up_label(run.terminology())),
+            format!("✗ {}", trace_record::gave_up_label(run.terminology())),
         );
         row.add(StyleRole::Text, latency_text("after", request, run));
         row.add(StyleRole::Muted, run.session.rename(&format!(": {}", request.op)));
@@ -206,7 +206,7 @@ fn latency_text(preposition: &str, request: &Operation, run: &RunView<'_>) -> St
         request.ended.and_then(|id| run.session.requests().newest(EventId(id.0 + 1)).next());
     match measured {
         Some(measured) => {
-            format!(" {preposition} {}", event_glyphs::format_duration(measured.latency))
+            format!(" {preposition} {}", event_and_timer_text::format_duration(measured.latency))
         }
         None => String::new(),
     }
@@ -214,7 +214,7 @@ fn latency_text(preposition: &str, request: &Operation, run: &RunView<'_>) -> St
 
 /// Appends how long a request has been pending.
 pub(super) fn append_pending(row: &mut Row<'_>, request: &Operation, now: Instant) {
-    let duration = event_glyphs::format_duration(now.since(request.called_at));
+    let duration = event_and_timer_text::format_duration(now.since(request.called_at));
     row.add(StyleRole::Candidate, format!("… pending for {duration}"));
 }
 

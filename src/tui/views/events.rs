@@ -12,6 +12,15 @@
 
 use std::iter::Peekable;
 
+use faultlab_lab::text::trace_record::describe;
+use faultlab_lab::{Kind, Milestone, MilestoneEvent, Session};
+use faultlab_protocols::oracles::Severity;
+use faultlab_protocols::protocols::facts::TimerPurpose;
+use faultlab_sim::{
+    Address, CallEvent, CausalParent, ClientReport, DropReason, EventId, EventKind, FaultId,
+    Instant, MessageClass, ProtocolEvent, Record, Role, Span, event_and_timer_text,
+};
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -21,18 +30,9 @@ use super::{
     RECORDS_READ_MAX, draw_pane_border, findings_so_far, is_finding, is_selected,
     milestones_so_far, scroll_of,
 };
-use crate::english;
-use crate::lab::scenario::facts::TimerPurpose;
-use crate::lab::{Kind, Milestone, MilestoneEvent, Session};
-use crate::oracles::Severity;
-use crate::sim::{
-    Address, CallEvent, CausalParent, ClientReport, DropReason, EventId, EventKind, FaultId,
-    Instant, MessageClass, ProtocolEvent, Record, Role, Span,
-};
-pub use crate::tui::widgets::event_glyphs::describe;
-use crate::tui::widgets::styled_row::{Row, rows};
+use crate::tui::widgets::event_glyphs;
+use crate::tui::widgets::styled_row::{self, Row, rows};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// The event list is built by reading the trace backwards. If the selected event is far in the
 /// past, reading starts this many records after that event.
@@ -405,7 +405,7 @@ impl RoutineCounts {
             row.add(StyleRole::Lost, format!("✗ {messages} dropped{by}  "));
         }
         if self.contained > 0 {
-            let by = crate::mechanisms::title(self.contained_by);
+            let by = faultlab_protocols::mechanisms::title(self.contained_by);
             row.add(StyleRole::Contained, format!("▣ {} contained by {by}  ", self.contained));
         }
 
@@ -448,7 +448,7 @@ impl RoutineCounts {
     fn wordings(&self, itemised_counts: &[String]) -> [String; 3] {
         let period = match self.newest_at.since(self.oldest_at) {
             Span::ZERO => String::new(),
-            period => format!(" in {}", event_glyphs::format_duration(period)),
+            period => format!(" in {}", event_and_timer_text::format_duration(period)),
         };
         let total = english::count(self.total() - self.dropped - self.contained, "routine event");
         [

@@ -16,6 +16,18 @@
 
 use std::cmp::Reverse;
 
+use faultlab_lab::session::outage_or_gray_failure;
+use faultlab_lab::text::fault_descriptions::names;
+use faultlab_lab::text::{durations, message_label, trace_record};
+use faultlab_lab::trace_queries::received_messages;
+use faultlab_lab::{FaultStatus, Session, assessment};
+use faultlab_protocols::oracles::{Finding, Severity, Signal, State, Verdict, display_names};
+use faultlab_protocols::{faults, mechanisms};
+use faultlab_sim::event_and_timer_text::{self, timer_title};
+use faultlab_sim::{
+    Address, CausalParent, CrashDurability, EventId, EventKind, Inspection, NodeSnapshot,
+    ProcessState, Span,
+};
 use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
@@ -25,23 +37,10 @@ use super::{
     RECORDS_READ_MAX, VALUE_COLUMN, client_vs_monitor_health, clients, draw_pane_border,
     name_value_row, scroll_of,
 };
-use crate::lab::assessment;
-use crate::lab::session::outage_or_gray_failure;
-use crate::lab::text::fault_descriptions::names;
-use crate::lab::text::message_label;
-use crate::lab::trace_queries::received_messages;
-use crate::lab::{FaultStatus, Session};
-use crate::oracles::{Finding, Severity, Signal, State, Verdict, display_names};
-use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::{
-    Address, CausalParent, CrashDurability, EventId, EventKind, Inspection, NodeSnapshot,
-    ProcessState, Span,
-};
 use crate::tui::widgets::event_glyphs;
 use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::{Row, first_fit, rows};
 use crate::tui::widgets::theme::StyleRole;
-use crate::{faults, mechanisms};
 
 /// Number of log entries requested from a node, which is more than fit on screen.
 const LOG_ROWS: usize = 64;
@@ -244,7 +243,10 @@ fn timer_rows<'a>(
         let text = match inspection.node.process_state {
             ProcessState::Paused => format!("{title}, paused"),
             _ => {
-                format!("{title} in {}", event_glyphs::format_duration(due.since(run.snapshot.now)))
+                format!(
+                    "{title} in {}",
+                    event_and_timer_text::format_duration(due.since(run.snapshot.now))
+                )
             }
         };
         rows.push(name_value_row(options, "timer", StyleRole::Text, text));
@@ -273,7 +275,7 @@ fn clock_row<'a>(options: &ViewOptions<'a>, node: &NodeSnapshot) -> Row<'a> {
     if node.clock_offset_us == 0 && node.clock_drift_ppm == 0 {
         return name_value_row(options, "clock", StyleRole::Text, "accurate");
     }
-    let offset = event_glyphs::format_duration(Span(node.clock_offset_us.unsigned_abs()));
+    let offset = event_and_timer_text::format_duration(Span(node.clock_offset_us.unsigned_abs()));
     let direction = if node.clock_offset_us < 0 { "behind" } else { "ahead" };
     let drift = match node.clock_drift_ppm {
         0 => String::new(),
@@ -291,7 +293,7 @@ fn inbox_row<'a>(options: &ViewOptions<'a>, node: &NodeSnapshot) -> Option<Row<'
         (queued, service_time) => {
             format!(
                 "{queued} queued, each event takes {}",
-                event_glyphs::format_duration(service_time)
+                event_and_timer_text::format_duration(service_time)
             )
         }
     };
@@ -310,8 +312,7 @@ fn observation_rows<'a>(
     let mut newest_first: Vec<_> = last_messages.iter().collect();
     newest_first.sort_by_key(|(_, message)| Reverse(message.at));
     for (from, message) in newest_first.into_iter().take(PEERS_MAX) {
-        let text =
-            format!("{}, {}", message.label, event_glyphs::ago(run.snapshot.now, message.at));
+        let text = format!("{}, {}", message.label, durations::ago(run.snapshot.now, message.at));
         rows.push(name_value_row(options, &format!("from {from}"), StyleRole::Text, text));
     }
     let unlisted = last_messages.len().saturating_sub(PEERS_MAX);
@@ -408,7 +409,7 @@ fn link_rows<'a>(
     let flights =
         run.snapshot.flights.iter().filter(|flight| flight.from == from && flight.to == to);
     for flight in flights.take(IN_FLIGHT_MAX) {
-        let remaining = event_glyphs::format_duration(flight.due.since(run.snapshot.now));
+        let remaining = event_and_timer_text::format_duration(flight.due.since(run.snapshot.now));
         let text =
             format!("{} {}, arrives in {remaining}", flight.summary.kind.glyph, flight.summary);
         rows.push(name_value_row(options, "in flight", StyleRole::Message, text));
@@ -432,8 +433,8 @@ fn dropped_rows<'a>(
         }
 
         let name = message_label::name_without_value(&detail, None);
-        let ago = event_glyphs::ago(run.snapshot.now, record.at);
-        let text = format!("✗ {name} {ago}: {}", event_glyphs::withheld(why));
+        let ago = durations::ago(run.snapshot.now, record.at);
+        let text = format!("✗ {name} {ago}: {}", trace_record::withheld(why));
         rows.push(name_value_row(options, "dropped", StyleRole::Lost, text));
         if rows.len() == DROPPED_MAX {
             break;
@@ -451,8 +452,8 @@ fn record_lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) -
     };
 
     let (glyph, style) = event_glyphs::mark(record);
-    let description = run.session.rename(&event_glyphs::describe(record, run.terminology()));
-    let time = format!("{}, {}", record.at, event_glyphs::ago(run.snapshot.now, record.at));
+    let description = run.session.rename(&trace_record::describe(record, run.terminology()));
+    let time = format!("{}, {}", record.at, durations::ago(run.snapshot.now, record.at));
     let mut lines = vec![
         Line::plain(name_value_row(options, "event", style, format!("{glyph} {description}"))),
         Line::plain(name_value_row(options, "time", StyleRole::Text, time)),
@@ -482,7 +483,7 @@ fn cause_line<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, cause: CausalPar
         CausalParent::LackOf(_) => "missing",
     };
     let description = match run.session.record(cause.id()) {
-        Some(record) => run.session.rename(&event_glyphs::describe(record, run.terminology())),
+        Some(record) => run.session.rename(&trace_record::describe(record, run.terminology())),
         None => "no longer recorded".to_owned(),
     };
     let row = name_value_row(options, name, StyleRole::Text, format!("{} ", cause.id()))

@@ -5,9 +5,10 @@
 //! A *mark* is a single glyph at the moment of a change. Crashes and pauses are drawn in
 //! `StyleRole::Active`, the colour of an active fault.
 
-use crate::lab::trace_queries::node_states::LifelineState;
-use crate::lab::trace_queries::standing::NodeRole;
-use crate::sim::{ProcessState, Role};
+use faultlab_lab::trace_queries::node_states::LifelineState;
+use faultlab_lab::trace_queries::standing::NodeRole;
+use faultlab_sim::{ProcessState, Role};
+
 use crate::tui::widgets::sequence::{Bar, Lifeline};
 use crate::tui::widgets::theme::StyleRole;
 

@@ -14,16 +14,16 @@ mod tests;
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::text::message_fields::ArrowLabel;
+use faultlab_lab::trace_queries::exchanges::{self, DiagramEntry, EntryKind, MessageRoute};
+use faultlab_lab::trace_queries::node_states::StateHistory;
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::DropPoint;
+use faultlab_sim::{Address, EventId};
 use itertools::Itertools;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::lifelines;
-use crate::lab::text::message_fields::ArrowLabel;
-use crate::lab::trace_queries::exchanges::{self, DiagramEntry, EntryKind, MessageRoute};
-use crate::lab::trace_queries::node_states::StateHistory;
-use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
-use crate::sim::{Address, EventId};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::sequence::order::{Entry, Timing};
 use crate::tui::widgets::sequence::{

@@ -4,21 +4,21 @@
 //! dropped message has a cross in the middle of its link. A message in flight is a glyph that moves
 //! along the link as simulated time passes.
 
+use faultlab_lab::text::{message_label, trace_record};
+use faultlab_sim::collections::SmallMap;
+use faultlab_sim::{
+    Address, DropReason, EventId, EventKind, Flight, Instant, MessageClass, MessageSummary, Span,
+    event_and_timer_text,
+};
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use super::{RECORDS_READ_MAX, is_selected};
-use crate::english;
-use crate::lab::text::message_label;
-use crate::sim::collections::SmallMap;
-use crate::sim::{
-    Address, DropReason, EventId, EventKind, Flight, Instant, MessageClass, MessageSummary, Span,
-};
 use crate::tui::widgets::paragraphs::split_top;
-use crate::tui::widgets::styled_row::{Row, rows};
+use crate::tui::widgets::styled_row::{self, Row, rows};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// How long a dropped message stays listed, in simulated time.
 const LOSS_DISPLAY_TIME: Span = Span::millis(400);
@@ -198,7 +198,7 @@ fn loss_row<'a>(loss: &Loss, options: &ViewOptions<'a>, width: usize) -> Row<'a>
     let dropped =
         format!("{}{times} dropped", message_label::name_without_value(&loss.detail, None));
     let wordings = [
-        format!("{dropped}: {}", event_glyphs::withheld(loss.reason)),
+        format!("{dropped}: {}", trace_record::withheld(loss.reason)),
         dropped,
         "dropped".to_owned(),
     ];
@@ -236,7 +236,7 @@ fn flight_row<'a>(
         row.add(StyleRole::Text, format!("and {}: ", english::count(group.count - 1, "other")));
     }
     let wordings = [
-        run.session.rename(&event_glyphs::message(&flight.summary)),
+        run.session.rename(&trace_record::message(&flight.summary)),
         message_label::name_without_value(&flight.summary, None),
         String::new(),
     ];
@@ -244,7 +244,7 @@ fn flight_row<'a>(
 
     let arrival = format!(
         ", arrives in {}",
-        event_glyphs::format_duration(flight.due.since(run.snapshot.now))
+        event_and_timer_text::format_duration(flight.due.since(run.snapshot.now))
     );
     if row.width() + arrival.len() <= width {
         row.add(StyleRole::Muted, arrival);

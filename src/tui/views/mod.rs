@@ -10,19 +10,23 @@
 //! milestone at which an oracle (a checker of the run) reported an error or a failure.
 
 mod client_vs_monitor_health;
-pub mod clients;
-pub mod diagnostic_log;
-pub mod events;
-pub mod inspector;
+pub(crate) mod clients;
+pub(crate) mod diagnostic_log;
+pub(crate) mod events;
+pub(crate) mod inspector;
 pub(crate) mod lifelines;
 pub(crate) mod message_chart;
 pub(super) mod messages_in_flight;
-pub mod pane_layout;
+pub(crate) mod pane_layout;
 pub mod sequence_diagram;
 pub(crate) mod time_axis;
-pub mod timeline;
+pub(crate) mod timeline;
 pub mod view_inputs;
 
+use faultlab_lab::session::track_service_calls::Phase;
+use faultlab_lab::{Kind, Milestone, Session};
+use faultlab_sim::NodeSnapshot;
+use faultlab_support::english;
 use pane_layout::{FULL_HEIGHT, FULL_WIDTH};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -30,10 +34,6 @@ use view_inputs::{Pane, RunView, Selection, View, ViewOptions};
 
 use super::widgets::styled_row::Row;
 use super::widgets::theme::{StyleRole, Theme};
-use crate::english;
-use crate::lab::session::track_service_calls::Phase;
-use crate::lab::{Kind, Milestone, Session};
-use crate::sim::NodeSnapshot;
 
 /// Maximum number of trace records that a view reads per frame. Older ones are ignored.
 pub(super) const RECORDS_READ_MAX: usize = 6_000;

@@ -4,8 +4,8 @@
 //! if that is longer, the time since the latest fault. Its length and its start both change in
 //! steps, so that the marks on it stay in place from one frame to the next.
 
-use crate::lab::Session;
-use crate::sim::{Instant, Span};
+use faultlab_lab::Session;
+use faultlab_sim::{Instant, Span};
 
 /// The possible lengths of an axis, in seconds. It grows in steps, so that its marks seldom move.
 const LENGTHS: [u64; 13] = [5, 8, 10, 15, 20, 30, 40, 60, 120, 300, 600, 1_800, 3_600];

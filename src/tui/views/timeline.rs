@@ -9,19 +9,19 @@
 //! simulated. The sentence describes the selected event or else the latest *key event*, one that
 //! `key_events` considers worth narrating.
 
+use faultlab_lab::text::durations::instant;
+use faultlab_lab::text::node_steps::narrate;
+use faultlab_lab::trace_queries::key_events;
+use faultlab_lab::{Kind, Session};
+use faultlab_protocols::oracles::finding::format_exact;
+use faultlab_sim::{Instant, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::MILESTONES_READ_MAX;
 use super::time_axis::Axis;
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use crate::lab::text::node_steps::narrate;
-use crate::lab::trace_queries::key_events;
-use crate::lab::{Kind, Session};
-use crate::oracles::finding::format_exact;
-use crate::sim::{Instant, Span};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::theme::StyleRole;
 

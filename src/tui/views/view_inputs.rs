@@ -1,14 +1,14 @@
 //! The `View` trait, with its read-only inputs (the state of the run and the display options) and
 //! the clickable regions that it reports.
 
+use faultlab_analysis::causes::Chain;
+use faultlab_lab::{Fault, FaultStatus, Session};
+use faultlab_protocols::oracles::Finding;
+use faultlab_sim::{Address, EventId, Span, Terminology, WorldSnapshot};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 
-use crate::causes::Chain;
-use crate::lab::{Fault, FaultStatus, Session};
-use crate::oracles::Finding;
-use crate::sim::{Address, EventId, Span, Terminology, WorldSnapshot};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// How long a message stays visible after it arrived or was lost, while playback is paused.

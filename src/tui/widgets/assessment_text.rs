@@ -4,21 +4,24 @@
 //!
 //! Details come in several lengths, longest first, so that a view can choose one that fits.
 
-use crate::english;
-use crate::incidents;
-use crate::lab::assessment::{
-    AssessedFault, Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Noticed,
-    Outage, Requests, Sign, properties,
+use faultlab_lab::assessment::{
+    AssessedFault, Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Outage,
+    Requests, properties,
 };
-use crate::lab::session::request_log::Counts;
-use crate::lab::text::durations::{format_duration, instant};
-use crate::lab::text::fault_descriptions::names;
-use crate::lab::text::findings;
-use crate::oracles::display_names::{self, FailureClass};
-use crate::oracles::failures::durable;
-use crate::oracles::finding::format_exact;
-use crate::oracles::{Finding, Severity};
-use crate::sim::{Address, Instant, Role, Span};
+use faultlab_lab::incidents;
+use faultlab_lab::session::fault_log::Noticed;
+use faultlab_lab::session::request_log::Counts;
+use faultlab_lab::text::durations::instant;
+use faultlab_lab::text::fault_descriptions::names;
+use faultlab_lab::text::findings;
+use faultlab_protocols::oracles::display_names::{self, FailureClass};
+use faultlab_protocols::oracles::failures::durable;
+use faultlab_protocols::oracles::finding::format_exact;
+use faultlab_protocols::oracles::{Finding, Severity};
+use faultlab_protocols::protocols::facts::Sign;
+use faultlab_sim::event_and_timer_text::format_duration;
+use faultlab_sim::{Address, Instant, Role, Span};
+use faultlab_support::english;
 
 /// What is appended to an error or failure that has ended.
 pub(crate) const OVER: &str = "now over";

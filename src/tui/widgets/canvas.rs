@@ -3,6 +3,7 @@
 //! Text passes through `Theme::substitute_names`, which replaces IDs such as `n7` with display
 //! names. `Theme::style` gives the style for a `StyleRole`.
 
+use faultlab_lab::text::typography;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -10,10 +11,8 @@ use unicode_width::UnicodeWidthStr;
 
 use super::styled_row::clip;
 use super::theme::{StyleRole, Theme};
-use crate::lab::text::typography;
 use crate::tui::widgets::cells;
-use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::draw_rows;
+use crate::tui::widgets::spans::{self, draw_rows};
 
 /// The border style of a box.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

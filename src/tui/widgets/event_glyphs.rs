@@ -4,16 +4,12 @@
 //! A *trace record* is one event of a simulated run. The file also has a few queries about roles
 //! and scheduled faults.
 
-use super::theme::StyleRole;
-use crate::lab::Session;
-pub(crate) use crate::lab::text::durations::{ago, format_duration, instant};
-pub use crate::lab::text::fault_descriptions::{fault, group};
-pub(crate) use crate::lab::text::trace_record::gave_up_label;
-pub use crate::lab::text::trace_record::{describe, message, withheld};
-pub(crate) use crate::oracles::finding::{format_exact, format_over_bound};
-use crate::sim::{
+use faultlab_lab::Session;
+use faultlab_sim::{
     ClientReport, EventKind, Instant, NodeSnapshot, ProcessState, ProtocolEvent, Record, Role,
 };
+
+use super::theme::StyleRole;
 
 /// Returns the glyph and style role for a record.
 pub fn mark(record: &Record) -> (char, StyleRole) {

@@ -4,11 +4,11 @@
 //! keys.
 
 pub(crate) mod assessment_text;
-pub mod big_text;
+pub(crate) mod big_text;
 pub(crate) mod canvas;
 pub(crate) mod cells;
 pub(crate) mod drawing;
-pub mod event_glyphs;
+pub(crate) mod event_glyphs;
 pub(crate) mod key_row;
 pub(crate) mod menu;
 pub(crate) mod paragraphs;
@@ -17,5 +17,5 @@ pub(crate) mod sequence;
 pub(crate) mod spans;
 pub(crate) mod split_long_words;
 pub(crate) mod stage;
-pub mod styled_row;
+pub(crate) mod styled_row;
 pub mod theme;

@@ -4,6 +4,7 @@
 //! Pieces that must stay together, such as `52` and `ms`, form a *group*. Rows are then filled with
 //! whole groups.
 
+use faultlab_lab::text::typography::is_unit;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
@@ -11,7 +12,6 @@ use super::canvas::Canvas;
 use super::paragraphs::{split_top, wrap_pieces, wrapped};
 use super::split_long_words::fragments;
 use super::theme::StyleRole;
-use crate::lab::text::typography::is_unit;
 
 /// A line of styled text. `styled_row::Row` is a builder for one.
 pub(crate) type Spans = Vec<(StyleRole, String)>;

@@ -6,14 +6,14 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use faultlab_assets::THEMES;
+use faultlab_lab::Names;
+use faultlab_sim::event_and_timer_text::shorten_surge_ids;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier, Style};
 use ron::extensions::Extensions;
 use serde::Deserialize;
-
-use crate::lab::Names;
-use crate::sim::event_and_timer_text::shorten_surge_ids;
 
 /// The semantic role of a screen element. A theme maps each role to a style.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
@@ -88,16 +88,6 @@ impl StyleRole {
         StyleRole::Future,
     ];
 }
-
-/// The built-in themes as (name, file contents). The first is the default.
-pub const THEMES: [(&str, &str); 6] = [
-    ("default", include_str!("../../../assets/themes/default.ron")),
-    ("light", include_str!("../../../assets/themes/light.ron")),
-    ("projector", include_str!("../../../assets/themes/projector.ron")),
-    ("terminal", include_str!("../../../assets/themes/terminal.ron")),
-    ("high-contrast", include_str!("../../../assets/themes/high-contrast.ron")),
-    ("colour-blind-safe", include_str!("../../../assets/themes/colour-blind-safe.ron")),
-];
 
 /// A text modifier in a theme file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]

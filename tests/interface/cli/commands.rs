@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use faultlab::lab::replay::token;
+use faultlab_lab::replay::token;
 use serde_json::Value;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
@@ -436,7 +436,7 @@ fn every_builtin_lesson_scenario_and_incident_passes_the_check() {
         [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
     assert_eq!(output.status.code(), Some(0), "{results}{warnings}");
     assert!(!warnings.contains("warning: "), "{warnings}");
-    let lessons = faultlab::lessons::LESSONS.iter().map(|it| it.0);
+    let lessons = faultlab_lessons::LESSONS.iter().map(|it| it.0);
     for name in lessons.chain(["leader-crash", "paxos-adopts", "facebook-2021"]) {
         assert!(results.lines().any(|it| it == format!("{name}: ok")), "{name} in {results}");
     }

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::process::{Command, Output};
 
-use faultlab::lab::parse::translate_ron_errors::same_name;
-use faultlab::lab::scenario::builtin;
-use faultlab::lessons::LESSONS;
+use faultlab_lab::parse::translate_ron_errors::same_name;
+use faultlab_lab::scenario::builtin;
+use faultlab_lessons::LESSONS;
 use serde_json::Value;
 
 /// The technical terms from the article on which faultlab's lessons are based.

@@ -5,13 +5,14 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::share::share;
-use faultlab::faults::{FAULTS, FaultSpec, Target};
-use faultlab::lab::scenario::builtin;
-use faultlab::lab::{Homework, Replay, RunCommand, Session, read_scenario};
-use faultlab::sim::{Address, Instant, Rate};
-use faultlab::talks::homework_grading::mark;
-use faultlab::talks::{self, TALKS, read_talk};
+use faultlab_assets::TALKS;
+use faultlab_course::talks::homework_grading::mark;
+use faultlab_course::talks::{self, read_talk};
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{Homework, Replay, RunCommand, Session, read_scenario};
+use faultlab_protocols::faults::{FAULTS, FaultSpec, Target};
+use faultlab_sim::{Address, Instant, Rate};
+use faultlab_support::share;
 use unicode_width::UnicodeWidthStr;
 
 use crate::common::former_talk;

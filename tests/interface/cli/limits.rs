@@ -194,7 +194,7 @@ fn link_applies_or_refuses_every_option() {
     assert_eq!(link(&[&late, "--at", "1s"]), early);
     let page = ["link", "--page", "https://example.org/"];
     assert_refused(&[&page[..], &[&late, "--seed", "9"]].concat(), "has its own seed");
-    let (built_in, own) = (faultlab::lessons::LESSONS[0].0, lesson_with_scene(7, 7));
+    let (built_in, own) = (faultlab_lessons::LESSONS[0].0, lesson_with_scene(7, 7));
     assert_refused(
         &[&page[..], &[built_in, "--at", "1s"]].concat(),
         "cannot be used with a lesson",

@@ -2,8 +2,7 @@
 
 use std::fs;
 
-use clap::CommandFactory;
-use faultlab::cli::Cli;
+use faultlab::testing::command_line;
 
 use crate::scratch::Scratch;
 
@@ -47,7 +46,7 @@ fn assert_succeeds(scratch: &Scratch, line: &str) {
 
 #[test]
 fn every_option_that_names_a_file_is_tested_here() {
-    for command in Cli::command().get_subcommands() {
+    for command in command_line().get_subcommands() {
         for argument in command.get_arguments() {
             let Some(option) = argument.get_long() else { continue };
             if argument.get_value_names().is_some_and(|names| names == ["FILE"]) {

@@ -1,9 +1,9 @@
 //! The help and the text output of every command fit 100 columns.
 
-use clap::CommandFactory;
-use faultlab::cli::Cli;
-use faultlab::lab::replay::token;
-use faultlab::{experiments, mechanisms, protocols};
+use faultlab::testing::command_line;
+use faultlab_analysis::experiments;
+use faultlab_lab::replay::token;
+use faultlab_protocols::{mechanisms, protocols};
 
 use super::commands::{ends, faultlab, file, refused, unwrapped};
 
@@ -24,7 +24,7 @@ pub fn fitting(arguments: &[&str]) -> String {
 #[ignore = "slow"]
 fn the_help_of_every_command_fits() {
     fitting(&["--help"]);
-    for command in Cli::command().get_subcommands() {
+    for command in command_line().get_subcommands() {
         for flag in ["-h", "--help"] {
             assert!(fitting(&[command.get_name(), flag]).contains("Usage:"));
         }
@@ -114,7 +114,11 @@ fn a_wide_table_is_split_and_keeps_its_columns() {
 fn the_matrix_has_one_mark_per_cell_and_a_total() {
     let text = fitting(&["matrix", "--protocol", "generals"]);
     let row = text.lines().find(|line| line.starts_with("generals")).expect("a row");
-    assert_eq!(row.split_whitespace().count(), 1 + faultlab::faults::FAULTS.len(), "{text}");
+    assert_eq!(
+        row.split_whitespace().count(),
+        1 + faultlab_protocols::faults::FAULTS.len(),
+        "{text}"
+    );
     assert!(text.ends_with(" scenarios: all as expected\n") && !text.contains("generals-v1"));
     assert!(fitting(&["matrix", "--protocol", "generals", "--verbose"]).contains("generals-v1"));
 }

@@ -164,10 +164,10 @@ fn a_move_that_does_nothing_is_found_before_a_poll_too() {
 
 #[test]
 fn a_saved_replay_passes_the_check() {
-    let scenario = faultlab::lab::read_scenario("s", &writes(2)).unwrap();
-    let mut session = faultlab::lab::Session::new(scenario, 1);
-    session.advance_to(faultlab::sim::Instant(20_000), u64::MAX);
-    let path = write("replay.ron", &faultlab::lab::Replay::of(&session).to_ron());
+    let scenario = faultlab_lab::read_scenario("s", &writes(2)).unwrap();
+    let mut session = faultlab_lab::Session::new(scenario, 1);
+    session.advance_to(faultlab_sim::Instant(20_000), u64::MAX);
+    let path = write("replay.ron", &faultlab_lab::Replay::of(&session).to_ron());
     assert!(ends(&["check", &path], 0).ends_with("ok\n"));
 }
 

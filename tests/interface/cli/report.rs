@@ -1,9 +1,9 @@
 //! Tests of the report that `faultlab run` prints, checked against the request history of the same
 //! run.
 
-use faultlab::lab::read_scenario;
-use faultlab::lab::replay::token;
-use faultlab::lab::scenario::Expectation;
+use faultlab_lab::read_scenario;
+use faultlab_lab::replay::token;
+use faultlab_lab::scenario::Expectation;
 use serde_json::Value;
 
 use super::commands::{file, json, unwrapped};
@@ -302,7 +302,7 @@ fn a_difference_within_the_noise_is_not_reported_as_an_improvement() {
 #[test]
 #[ignore = "slow"]
 fn a_slow_dependency_degrades_a_service_without_making_it_gray() {
-    let scenario = faultlab::lab::scenario::builtin::START;
+    let scenario = faultlab_assets::SCENARIO_TEMPLATE;
     let report = run("start.ron", scenario, &["--set", "slow.by=200ms", "--until", "55s"]);
     assert_consistent(&report);
     assert!(report.starts_with("DEGRADED  ") && report.contains("p50 latency rose"), "{report}");
@@ -364,7 +364,7 @@ fn json_names_changes_and_latent_conditions_by_their_stable_names() {
 #[test]
 #[ignore = "slow"]
 fn a_pasted_fix_has_the_effect_that_was_printed() {
-    let scenario = faultlab::lab::scenario::builtin::find("hotstuff-s2-silent-leader");
+    let scenario = faultlab_lab::scenario::builtin::find("hotstuff-s2-silent-leader");
     let scenario = scenario.expect("it is built in");
     let report = run("silent.ron", scenario, &[]);
     assert!(unwrapped(&report).contains(" 0 slow requests instead of "), "{report}");

@@ -1,6 +1,6 @@
 //! Tests that no command gives a reassuring answer which the run does not support.
 
-use faultlab::sim::rng::mix;
+use faultlab_sim::rng::mix;
 use serde_json::Value;
 
 use super::commands::{ends, faultlab, file, refused, unwrapped};

@@ -6,22 +6,23 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::share::share;
 use crossterm::event::{Event, KeyCode};
-use faultlab::faults::{Change, FaultSpec, Target};
-use faultlab::lab::scenario::builtin;
-use faultlab::lab::{Replay, RunCommand, Session, read_scenario};
-use faultlab::lessons;
-use faultlab::lessons::LESSONS;
-use faultlab::sim::{Address, CrashDurability, Instant, Rate, Span};
-use faultlab::talks::homework_grading::mark;
-use faultlab::talks::{self, Answer, Phase, TALKS, Talk, TalkPosition, read_talk};
-use faultlab::tui::app::talk_rehearsal::{
+use faultlab::testing::app::talk_rehearsal::{
     KeyTiming, capture, present, press_random_keys, rehearse,
 };
-use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::talk::presenter::Presenter;
-use faultlab::tui::{State, app};
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::talk::presenter::Presenter;
+use faultlab::testing::{State, app};
+use faultlab_assets::TALKS;
+use faultlab_course::lessons;
+use faultlab_course::talks::homework_grading::mark;
+use faultlab_course::talks::{self, Answer, Phase, Talk, TalkPosition, read_talk};
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{Replay, RunCommand, Session, read_scenario};
+use faultlab_lessons::LESSONS;
+use faultlab_protocols::faults::{Change, FaultSpec, Target};
+use faultlab_sim::{Address, CrashDurability, Instant, Rate, Span};
+use faultlab_support::share;
 
 use crate::common::{FORMER_TALKS, former_talk, former_talk_file, former_talk_text};
 
@@ -33,7 +34,7 @@ fn talk(name: &str) -> Talk {
 
 fn start_talk(name: &str) -> State {
     let show = Presenter::new(name.to_owned(), talk(name));
-    State::new(Start::Talk(Box::new(show)), Options::default())
+    State::new(StartScreen::Talk(Box::new(show)), StartupOptions::default())
 }
 
 fn press(state: &mut State, keys: &[KeyCode]) {

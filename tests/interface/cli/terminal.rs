@@ -9,9 +9,10 @@ use std::time::Duration;
 use crossterm::event::{
     Event, KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind,
 };
-use faultlab::tui::app::draw;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::{self, draw};
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab_support::share;
 use pty::Pty;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
@@ -19,7 +20,6 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
 use crate::pty;
-use crate::share::share;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
 
@@ -543,7 +543,7 @@ fn random_mouse(random: &mut Xoshiro256PlusPlus) -> MouseEvent {
 fn random_events_do_not_panic() {
     for seed in share(0..4) {
         let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
-        let mut state = State::new(Start::Home, Options::default());
+        let mut state = State::new(StartScreen::Home, StartupOptions::default());
         let mut screen = Terminal::new(TestBackend::new(80, 24)).unwrap();
         for count in 0..10_000 {
             let event = match random.random_range(0..20) {

@@ -1,8 +1,8 @@
 //! Tests of the key sequences of real terminals, and of text that is pasted as keys.
 
-use faultlab::tui::input::keymap::Keymap;
-use faultlab::tui::input::parser::Parser;
-use faultlab::tui::input::{Code, Event, Key, Modifiers};
+use faultlab::testing::input::keymap::Keymap;
+use faultlab::testing::input::parser::Parser;
+use faultlab::testing::input::{Code, Event, Key, Modifiers};
 
 use crate::pty::Pty;
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use faultlab::protocols::PROTOCOLS;
+use faultlab_protocols::protocols::PROTOCOLS;
 use serde_json::Value;
 
 use super::commands::{ends, json, refused, unwrapped};

@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::time::Duration;
 
-use faultlab::lessons::START;
+use faultlab_assets::LESSON_TEMPLATE;
 
 use crate::pty::Pty;
 use crate::scratch::Scratch;
@@ -15,10 +15,10 @@ const QUESTION: &str = "What happens to the next write?";
 #[ignore = "slow"]
 fn a_long_answer_shows_a_wait_can_be_stopped_and_skips_no_beat() {
     let quick = r#"play: ["crash n3", "c1 writes k1 at n1"]"#;
-    assert!(START.contains(quick));
+    assert!(LESSON_TEMPLATE.contains(quick));
     let long = r#"play: ["crash n3", "c1 writes k1 at n1", "run 300s"]"#;
     let folder = Scratch::new();
-    folder.write("long.ron", START.replacen(quick, long, 1));
+    folder.write("long.ron", LESSON_TEMPLATE.replacen(quick, long, 1));
     let lesson = folder.path("long.ron");
     let data = folder.path("data");
     let environment = [
@@ -60,10 +60,10 @@ fn a_long_answer_shows_a_wait_can_be_stopped_and_skips_no_beat() {
 /// A lesson whose first question takes far longer to answer than any timeout.
 fn endless_lesson() -> String {
     let quick = r#"play: ["crash n3", "c1 writes k1 at n1"]"#;
-    assert!(START.contains(quick));
+    assert!(LESSON_TEMPLATE.contains(quick));
     let moves = r#", "run 600s""#.repeat(5);
     let endless = format!(r#"play: ["crash n3", "c1 writes k1 at n1"{moves}]"#);
-    START.replacen(quick, &endless, 1)
+    LESSON_TEMPLATE.replacen(quick, &endless, 1)
 }
 
 /// Starts `faultlab learn lesson.ron` in a shell with job control, and goes to the question.
@@ -215,11 +215,11 @@ fn a_wait_can_be_suspended_resumed_and_killed() {
 #[ignore = "slow"]
 fn reloading_an_edited_lesson_is_a_wait_like_any_other() {
     let folder = Scratch::new();
-    let mut pty = question_in_shell(&folder, START);
+    let mut pty = question_in_shell(&folder, LESSON_TEMPLATE);
     let first_moves = r#"play: ["c1 writes k1 at n1"]"#;
-    assert!(START.contains(first_moves));
+    assert!(LESSON_TEMPLATE.contains(first_moves));
     let endless = format!(r#"play: ["c1 writes k1 at n1"{}]"#, r#", "run 600s""#.repeat(5));
-    folder.write("lesson.ron", START.replacen(first_moves, &endless, 1));
+    folder.write("lesson.ron", LESSON_TEMPLATE.replacen(first_moves, &endless, 1));
 
     pty.wait_text("Esc stops");
     pty.send("\x1b");
@@ -232,7 +232,7 @@ fn reloading_an_edited_lesson_is_a_wait_like_any_other() {
 #[ignore = "slow"]
 fn a_save_cannot_be_stopped_and_is_finished_before_a_signal_ends_the_program() {
     let folder = Scratch::new();
-    let lesson = START.replacen(r#""crash n3", "#, r#""crash n3", "run 1s", "#, 1);
+    let lesson = LESSON_TEMPLATE.replacen(r#""crash n3", "#, r#""crash n3", "run 1s", "#, 1);
     let mut pty = question_in_shell(&folder, &lesson);
     let progress = || std::fs::read(folder.path("data/progress.json")).expect("it is saved");
     let unanswered = progress();

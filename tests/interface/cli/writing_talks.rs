@@ -2,8 +2,8 @@
 
 #![allow(clippy::unwrap_used)]
 
-use faultlab::talks::{self, Talk, TalkPosition, read_talk};
-use faultlab::tui::app::talk_rehearsal::{KeyTiming, present, surprises};
+use faultlab::testing::app::talk_rehearsal::{KeyTiming, present, surprises};
+use faultlab_course::talks::{self, Talk, TalkPosition, read_talk};
 use pulldown_cmark::{Event, Options, Parser};
 
 use super::commands::{ends, file, refused, unwrapped};
@@ -160,7 +160,7 @@ fn every_field_is_documented() {
 #[test]
 #[ignore = "slow"]
 fn the_question_sheet_has_room_terms_and_sources_but_no_answers() {
-    for (name, _) in talks::TALKS {
+    for (name, _) in faultlab_assets::TALKS {
         let talk = talks::find(name).unwrap().unwrap();
         let sheet = ends(&["handout", name, "--questions"], 0);
         assert!(sheet.contains("# Terms") && sheet.contains("# Sources"), "{sheet}");

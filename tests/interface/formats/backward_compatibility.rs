@@ -11,15 +11,15 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use faultlab::lab::replay::{Digest, Source};
-use faultlab::lab::scenario::builtin;
-use faultlab::lab::{Reopened, Replay, Session, read_scenario, read_scenario_file};
-use faultlab::lessons::{Progress, Tutor, lint, read_lesson};
-use faultlab::sim::Instant;
-use faultlab::talks::{SavedTalk, read_talk};
-use faultlab::tui::app::controllers::{design, on_call};
-use faultlab::tui::input::keymap::Keymap;
-use faultlab::tui::{Options, Start, State, app};
+use faultlab::testing::app::controllers::{design, on_call};
+use faultlab::testing::input::keymap::Keymap;
+use faultlab::testing::{StartScreen, StartupOptions, State, app};
+use faultlab_course::lessons::{Progress, Tutor, lint, read_lesson};
+use faultlab_course::talks::{SavedTalk, read_talk};
+use faultlab_lab::replay::{Digest, Source};
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{Reopened, Replay, Session, read_scenario, read_scenario_file};
+use faultlab_sim::Instant;
 
 use crate::common::{press, text};
 
@@ -159,8 +159,8 @@ fn a_keymap_of_the_first_release_is_read() {
     let mut keymap = Keymap::default();
     assert_eq!(keymap.apply_file("keys.ron", include_str!("../../stored/keys.ron")), []);
     let asks = |code| keymap.lab_command(&KeyEvent::new(code, KeyModifiers::NONE));
-    assert_eq!(asks(KeyCode::F(1)), Some(faultlab::tui::input::command::Command::Class('1')));
-    assert_eq!(asks(KeyCode::Char('y')), Some(faultlab::tui::input::command::Command::Why));
+    assert_eq!(asks(KeyCode::F(1)), Some(faultlab::testing::input::command::Command::Class('1')));
+    assert_eq!(asks(KeyCode::Char('y')), Some(faultlab::testing::input::command::Command::Why));
     assert_eq!(asks(KeyCode::Char('1')), None);
 }
 
@@ -210,8 +210,8 @@ fn stored_results_of_the_exam_of_design_and_of_on_call_are_shown() {
     };
     let exam = load_progress("exam").expect("it is stored");
     assert_eq!((exam.finished, exam.answers.values().filter(|it| it.right).count()), (1, 2));
-    let options = Options { load_progress, ..Options::default() };
-    let mut state = State::new(Start::Lesson("exam".to_owned()), options);
+    let options = StartupOptions { load_progress, ..StartupOptions::default() };
+    let mut state = State::new(StartScreen::Lesson("exam".to_owned()), options);
     assert!(state.lab.as_ref().is_some_and(|lab| lab.exercise.is_some()) && state.toast.is_none());
     assert_eq!(design::open_link(&mut state, "design"), Some(Ok(())));
     assert!(text(&mut state, 80, 24).contains("✓ 32"));

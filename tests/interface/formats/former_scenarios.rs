@@ -34,7 +34,7 @@ fn a_claim_about_a_former_scenario_only_warns_and_a_false_one_fails() {
         (talk, &["present", "mine.ron", "--check"]),
     ];
     let scratch = Scratch::new();
-    for (file, command) in crate::share::share(cases) {
+    for (file, command) in faultlab_support::share(cases) {
         let check = |scenario, claim| scratch.write("mine.ron", file(scenario, claim)).run(command);
         let warned = check(r#"Named("facebook-2021")"#, gone);
         assert!(warned.code == Some(0) && warned.err.contains("facebook-2021@0.3.0"), "{warned:?}");
@@ -48,7 +48,8 @@ fn a_claim_about_a_former_scenario_only_warns_and_a_false_one_fails() {
 #[test]
 fn an_unknown_release_is_refused() {
     let text = lesson(r#"Named("facebook-2021@3")"#, "dns.routes");
-    let error = faultlab::lessons::read_lesson("mine.ron", &text).expect_err("there is none");
+    let error =
+        faultlab_course::lessons::read_lesson("mine.ron", &text).expect_err("there is none");
     assert!(error.message.contains("isn't a release") && error.expected.contains("0.3.0"));
 }
 

@@ -3,12 +3,11 @@
 use std::ops::Range;
 use std::process::Command;
 
-use faultlab::lab::Replay;
-use faultlab::lessons::Progress;
-use faultlab::sim::rng::mix;
-use faultlab::tui::input::keymap::Keymap;
-
-use crate::share::share;
+use faultlab::testing::input::keymap::Keymap;
+use faultlab_course::lessons::Progress;
+use faultlab_lab::Replay;
+use faultlab_sim::rng::mix;
+use faultlab_support::share;
 
 const SAMPLES: [&str; 5] = [
     include_str!("../../../assets/scenarios/basics/gray-stale-answers.ron"),

@@ -1,12 +1,12 @@
 //! Opens what release 0.4.0 wrote or came with, as users who kept or copied it would.
 
-use faultlab::lab::Replay;
-use faultlab::lessons::Progress;
+use faultlab_course::lessons::Progress;
+use faultlab_lab::Replay;
+use faultlab_support::share;
 
 use super::stored::{self, open_lesson, progress_of};
 use crate::common::text;
 use crate::scratch::Scratch;
-use crate::share::share;
 
 /// The folders whose files go through `faultlab check`.
 pub const CHECKED: &[&str] =
@@ -106,7 +106,7 @@ fn its_lessons_draw_all_that_they_point_at() {
     assert_eq!(names.len(), 14);
     for name in share(names) {
         let text = stored::read(&format!("3807767d/lessons/{name}"));
-        for it in faultlab::tui::app::layout_warnings(&name, &text) {
+        for it in faultlab::testing::app::layout_warnings(&name, &text) {
             assert!(!it.message.contains("the screen") && !it.message.contains("no room"), "{it}");
         }
     }

@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::PathBuf;
 
-use faultlab::lab::replay::Replay;
-use faultlab::lessons::LessonProgress;
-use faultlab::talks::{Phase, SavedTalk, read_talk};
+use faultlab_course::lessons::LessonProgress;
+use faultlab_course::talks::{Phase, SavedTalk, read_talk};
+use faultlab_lab::replay::Replay;
+use faultlab_support::share;
 
 use super::{release_0_4, stored};
-use crate::share::share;
 
 const PROGRESS: &str = "b5197a8c/progress.json";
 

@@ -3,14 +3,14 @@
 use std::fs;
 use std::path::PathBuf;
 
-use faultlab::lessons::{self, LessonProgress, Tutor};
-use faultlab::talks::{Phase, SavedTalk, read_talk};
-use faultlab::tui::Theme;
+use faultlab::testing::Theme;
+use faultlab_course::lessons::{self, LessonProgress, Tutor};
+use faultlab_course::talks::{Phase, SavedTalk, read_talk};
+use faultlab_support::share;
 
 use super::stored;
 use crate::common::text;
 use crate::scratch::Scratch;
-use crate::share::share;
 
 const PROGRESS: &str = "50805874/progress.json";
 

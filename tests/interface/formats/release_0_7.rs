@@ -1,11 +1,11 @@
 //! Opens what release 0.7.0 wrote or came with, as users who kept or copied it would.
 
-use faultlab::lab::scenario::Expectation;
-use faultlab::lab::{Reopened, Replay};
+use faultlab_lab::scenario::Expectation;
+use faultlab_lab::{Reopened, Replay};
+use faultlab_support::share;
 
 use super::stored;
 use crate::scratch::Scratch;
-use crate::share::share;
 
 fn assert_each_opens(file: &str, runs: usize, commands: usize) {
     let tokens = stored::read(file);

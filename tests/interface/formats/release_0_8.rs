@@ -1,16 +1,16 @@
 //! Opens what release 0.8.0 wrote, as users who kept it would.
 
 use crossterm::event::KeyCode;
-use faultlab::lab::{Replay, Session};
-use faultlab::lessons::{LessonProgress, Progress};
-use faultlab::tui::app::controllers::open_home_selection;
-use faultlab::tui::screen_context::builtin_content;
-use faultlab::tui::{Options, Start, State, app};
+use faultlab::testing::app::controllers::open_home_selection;
+use faultlab::testing::screen_context::builtin_content;
+use faultlab::testing::{StartScreen, StartupOptions, State, app};
+use faultlab_course::lessons::{LessonProgress, Progress};
+use faultlab_lab::{Replay, Session};
+use faultlab_support::share;
 
 use super::stored;
 use crate::common::{press, text};
 use crate::scratch::Scratch;
-use crate::share::share;
 
 const PROGRESS: &str = "5ce52f9c/progress.json";
 
@@ -66,8 +66,8 @@ fn its_manual_run_opens_as_a_replay_and_as_a_script() {
 fn its_repaired_incident_opens_as_repaired() {
     // The repair is stored in the scenario, so the run has no commands.
     let session = Box::new(reopen_file_and_token("repaired-incident-", 0));
-    let start = Start::Replay { session, name: String::new() };
-    let mut state = State::new(start, Options::default());
+    let start = StartScreen::Replay { session, name: String::new() };
+    let mut state = State::new(start, StartupOptions::default());
     app::tick(&mut state, 0, &mut || false);
     let screen = text(&mut state, 120, 36);
     assert!(screen.contains("reconnect the backbone at 16:02"), "{screen}");
@@ -100,15 +100,15 @@ fn its_progress_round_trips() {
 #[test]
 #[ignore = "slow"]
 fn its_short_path_resumes_at_the_fourth_failure_class() {
-    let options = Options {
+    let options = StartupOptions {
         list_home_entries: || {
             let saved = Progress::read(&stored::read(PROGRESS)).expect("it is valid");
             builtin_content::course(&saved.lessons, 0)
         },
         load_progress: progress,
-        ..Options::default()
+        ..StartupOptions::default()
     };
-    let mut state = State::new(Start::Home, options);
+    let mut state = State::new(StartScreen::Home, options);
     open_home_selection::list(&mut state);
     let home = text(&mut state, 120, 36);
     assert!(home.contains("resume: the 30-minute path"), "{home}");

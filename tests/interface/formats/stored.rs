@@ -4,10 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use faultlab::lab::replay::Digest;
-use faultlab::lab::{Replay, Session};
-use faultlab::lessons::{self, LessonProgress, Progress, Tutor};
-use faultlab::tui::{Options, Start, State};
+use faultlab::testing::{StartScreen, StartupOptions, State};
+use faultlab_course::lessons::{self, LessonProgress, Progress, Tutor};
+use faultlab_lab::replay::Digest;
+use faultlab_lab::{Replay, Session};
 
 use crate::common::text;
 
@@ -66,8 +66,8 @@ pub fn parse_token_line(line: &str) -> (&str, &str, Replay) {
 }
 
 pub fn open_lesson(name: &str, load_progress: LoadProgress) -> State {
-    let options = Options { load_progress, ..Options::default() };
-    State::new(Start::Lesson(name.to_owned()), options)
+    let options = StartupOptions { load_progress, ..StartupOptions::default() };
+    State::new(StartScreen::Lesson(name.to_owned()), options)
 }
 
 pub fn progress_of(file: &str, lesson: &str) -> Result<LessonProgress, String> {

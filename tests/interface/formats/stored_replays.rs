@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use faultlab::lab::{Replay, Session, read_scenario};
-use faultlab::sim::Instant;
-use faultlab::talks;
-use faultlab::tui::{Options, Start, State};
+use faultlab::testing::{StartScreen, StartupOptions, State};
+use faultlab_course::talks;
+use faultlab_lab::{Replay, Session, read_scenario};
+use faultlab_sim::Instant;
+use faultlab_support::share;
 
 use super::stored;
 use crate::common::text;
 use crate::scratch::Scratch;
-use crate::share::share;
 
 /// The stored runs that a corrected bug has changed. All others must repeat exactly.
 const CHANGED: &str = include_str!("changed_replays.txt");
@@ -104,8 +104,8 @@ fn a_retired_switch_changes_nothing_and_gets_a_note() {
 
         let scenario = read_scenario("old.ron", &file).expect("it is valid");
         assert!(!scenario.to_ron().contains(name), "it is not saved again");
-        let start = Start::lab(scenario, 1, "old");
-        let mut lab = State::new(start, Options::default());
+        let start = StartScreen::lab(scenario, 1, "old");
+        let mut lab = State::new(start, StartupOptions::default());
         assert!(text(&mut lab, 80, 24).contains(name), "{name}");
 
         scratch.write("old.ron", file);

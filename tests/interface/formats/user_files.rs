@@ -3,11 +3,11 @@
 use std::fs;
 use std::process::Command;
 
-use faultlab::lab::run_source::{is_lesson, is_talk};
-use faultlab::lab::{Replay, RunSource, Session, read_scenario, read_scenario_file};
-use faultlab::lessons::format::text_placeholders::{Piece, pieces};
-use faultlab::lessons::read_lesson;
-use faultlab::tui::input::keymap::Keymap;
+use faultlab::testing::input::keymap::Keymap;
+use faultlab_course::lessons::format::text_placeholders::{Piece, pieces};
+use faultlab_course::lessons::read_lesson;
+use faultlab_lab::run_source::{is_lesson, is_talk};
+use faultlab_lab::{Replay, RunSource, Session, read_scenario, read_scenario_file};
 use unicode_width::UnicodeWidthStr;
 
 const SCENARIO: &str = r#"Scenario(
@@ -67,7 +67,7 @@ fn a_keymap_is_read_in_any_encoding() {
     let text = "#![enable(implicit_some)]\r// mine\r{ \"help\": [\"ü\"] }\r";
     for bytes in [text.as_bytes().to_vec(), utf16(text), utf16("// nothing yet")] {
         fs::write(&path, bytes).expect("written");
-        let read = faultlab::cli::files::read(&path, 1_000).expect("it is text");
+        let read = faultlab::testing::files::read(&path, 1_000).expect("it is text");
         assert_eq!(Keymap::default().apply_file("keys.ron", &read), []);
     }
 }
@@ -77,7 +77,7 @@ fn a_keymap_is_read_in_any_encoding() {
 fn a_header_changes_neither_the_value_nor_error_positions() {
     let plain = read_scenario_file("x.ron", SCENARIO).expect("valid");
     let replay = Replay::of(&Session::new(plain.scenario.clone(), 1));
-    let replay = faultlab::lab::write_ron(&replay).expect("plain data");
+    let replay = faultlab_lab::write_ron(&replay).expect("plain data");
     for header in HEADERS {
         let read = read_scenario_file("x.ron", &format!("{header}{SCENARIO}")).expect(header);
         assert_eq!((&read.scenario, read.what_if.len()), (&plain.scenario, 1));

@@ -1,7 +1,8 @@
 //! Tests that `check` passes no pointer, claim, move or name that does nothing, and refuses no
 //! prose.
 
-use faultlab::lessons::{START, lint};
+use faultlab_assets::LESSON_TEMPLATE;
+use faultlab_course::lessons::lint;
 
 use crate::scratch::Scratch;
 
@@ -25,7 +26,7 @@ fn errors(text: &str) -> String {
 #[track_caller]
 fn only_warnings(text: &str) -> String {
     assert_eq!(errors(text), "");
-    let all = faultlab::tui::app::layout_warnings("mine.ron", text).into_iter();
+    let all = faultlab::testing::app::layout_warnings("mine.ron", text).into_iter();
     all.map(|it| format!("{}; expected {}\n", it.message, it.expected)).collect::<Vec<_>>().concat()
 }
 
@@ -152,7 +153,7 @@ fn goals_and_texts_that_cannot_point_are_checked() {
         ("\"Three nodes tolerate", "\"[Three](n1.role = x) nodes tolerate", "cannot point"),
     ] {
         let find = if error == "cannot point" { only_warnings } else { errors };
-        assert_has(&find(&START.replacen(old, new, 1)), error);
+        assert_has(&find(&LESSON_TEMPLATE.replacen(old, new, 1)), error);
     }
 }
 
@@ -160,9 +161,9 @@ fn goals_and_texts_that_cannot_point_are_checked() {
 fn a_version_that_does_not_match_the_steps_is_named() {
     let older = include_str!("../../lessons/small.ron");
     for (text, error) in [
-        (START.replace("version: 3,", ""), "no `version`|`version: 3`"),
-        (START.replace("version: 3,", "version: 2,"), "version 3, not 2"),
-        (START.replace("version: 3,", "version: 4,"), "version 4|1, 2 or 3"),
+        (LESSON_TEMPLATE.replace("version: 3,", ""), "no `version`|`version: 3`"),
+        (LESSON_TEMPLATE.replace("version: 3,", "version: 2,"), "version 3, not 2"),
+        (LESSON_TEMPLATE.replace("version: 3,", "version: 4,"), "version 4|1, 2 or 3"),
         (older.replacen("Lesson(", "Lesson(version: 3,", 1), "version 2, not 3"),
     ] {
         assert_has(&errors(&text), error);
@@ -183,7 +184,8 @@ fn check_fails_on_what_the_run_lacks_and_only_warns_of_what_the_screen_does() {
         ("All([Role])", "All([Role]), Messages([\"nope\"])", 0, "warning: `nope` isn't"),
         ("All([Role])", "All([Role, Lease])", 0, "warning: |no `Lease`"),
     ] {
-        let checked = scratch.write("a.ron", START.replacen(old, new, 1)).run(&["check", "a.ron"]);
+        let checked =
+            scratch.write("a.ron", LESSON_TEMPLATE.replacen(old, new, 1)).run(&["check", "a.ron"]);
         assert_eq!(checked.code, Some(code), "{checked:?}");
         assert_has(&checked.err, said);
     }

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use faultlab::lessons::format::Choice;
-use faultlab::lessons::page_content::Block;
-use faultlab::lessons::{
-    COURSE, ExerciseStep, Input, LESSONS, LessonProgress, Progress, Tutor, lint, read_lesson,
+use faultlab::testing::app;
+use faultlab_course::lessons::format::Choice;
+use faultlab_course::lessons::page_content::Block;
+use faultlab_course::lessons::{
+    ExerciseStep, Input, LessonProgress, Progress, Tutor, lint, read_lesson,
 };
-use faultlab::tui::app;
+use faultlab_lessons::{COURSE, LESSONS};
 
 use crate::common::former_lesson as built_in;
 
@@ -103,7 +104,7 @@ fn findings_about_a_version_1_lesson_are_only_warnings() {
     let warnings = app::layout_warnings("old.ron", &text);
     assert!(lint("old.ron", &text).is_empty());
     assert_eq!(warnings.len(), 1);
-    let advice = faultlab::lessons::lint::text_style::advice("old.ron", &text);
+    let advice = faultlab_course::lessons::lint::text_style::advice("old.ron", &text);
     assert!(advice.iter().any(|report| report.message.contains("no `n4`")), "{advice:?}");
 }
 
@@ -188,12 +189,12 @@ fn each_attempt_at_the_exam_has_new_seeds_and_ends_with_what_to_revisit() {
 
 #[test]
 fn every_term_of_the_former_course_is_still_introduced() {
-    let terms = |lesson: faultlab::lessons::Exercise| match lesson.steps.last() {
+    let terms = |lesson: faultlab_course::lessons::Exercise| match lesson.steps.last() {
         Some(ExerciseStep::End(end)) => end.terms.clone(),
         _ => Vec::new(),
     };
     let current = |(name, text): &(&str, &str)| match read_lesson(name, text) {
-        Ok(faultlab::lessons::LessonFile::Lesson(lesson)) => lesson.glossary_terms(),
+        Ok(faultlab_course::lessons::LessonFile::Lesson(lesson)) => lesson.glossary_terms(),
         _ => panic!("{name} is a lesson"),
     };
     let taught: BTreeSet<_> = LESSONS[..COURSE].iter().flat_map(current).collect();

@@ -1,10 +1,11 @@
 //! Checks that the pictures of version 2 lessons show what their text says.
 
 use crossterm::event::KeyCode;
-use faultlab::lessons::page_content::Block;
-use faultlab::lessons::{COURSE, Input, LESSONS};
-use faultlab::tui::State;
-use faultlab::tui::lab::exercise_controller::ExerciseController;
+use faultlab::testing::State;
+use faultlab::testing::lab::exercise_controller::ExerciseController;
+use faultlab_course::lessons::Input;
+use faultlab_course::lessons::page_content::Block;
+use faultlab_lessons::{COURSE, LESSONS};
 
 use crate::common::{former_lesson, open_former as begin, open_lesson, press, text};
 
@@ -155,7 +156,7 @@ fn a_users_exercise_plays_a_weak_attempt_out_and_says_why_it_fell_short() {
     press(&mut state, KeyCode::Char('1'));
     assert!(!guide(&state).page.plain().contains("succeeded"));
     for _ in 0..5_000 {
-        faultlab::tui::app::tick(&mut state, 100_000, &mut || false);
+        faultlab::testing::app::tick(&mut state, 100_000, &mut || false);
         let page = guide(&state).page.plain();
         if page.contains("requests succeeded") {
             // A retry is deduplicated in this run, but that is not what tolerates the crash.

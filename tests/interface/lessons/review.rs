@@ -4,13 +4,13 @@
 use std::sync::Mutex;
 
 use crossterm::event::KeyCode;
-use faultlab::lab::Session;
-use faultlab::lab::trace_queries::received_messages;
-use faultlab::lessons::progress::Answer;
-use faultlab::lessons::{Input, LessonProgress, Tutor};
-use faultlab::sim::{Address, Instant, Span};
-use faultlab::tui::State;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
+use faultlab::testing::State;
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab_course::lessons::progress::Answer;
+use faultlab_course::lessons::{Input, LessonProgress, Tutor};
+use faultlab_lab::Session;
+use faultlab_lab::trace_queries::received_messages;
+use faultlab_sim::{Address, Instant, Span};
 
 use crate::common::{former_lesson, press, text};
 
@@ -38,12 +38,12 @@ fn review_repeats_a_question_on_a_new_run() {
 /// In-memory storage for the simulated learner's lesson progress.
 static STORED_PROGRESS: Mutex<Option<LessonProgress>> = Mutex::new(None);
 
-fn learner() -> Options {
+fn learner() -> StartupOptions {
     let wrong = Answer { choice: Some(0), confidence: Some(3), ..Answer::default() };
     let answers = ["when", "checksum"].map(|name| (name.to_owned(), wrong.clone())).into();
     let begun = LessonProgress { answers, reached: 3, ..LessonProgress::default() };
     *STORED_PROGRESS.lock().expect("one test alone") = Some(begun);
-    Options {
+    StartupOptions {
         load_progress: |name| {
             // Return the stored progress for the first lesson, and empty progress for any other.
             let kept = STORED_PROGRESS.lock().expect("one test alone").clone();
@@ -61,13 +61,13 @@ fn learner() -> Options {
             Ok(())
         },
         today: || 100,
-        ..Options::default()
+        ..StartupOptions::default()
     }
 }
 
 #[test]
 fn review_asks_due_questions_once_per_day() {
-    let mut state = State::new(Start::Review, learner());
+    let mut state = State::new(StartScreen::Review, learner());
     let shown = text(&mut state, 160, 48);
     assert!(
         shown.trim_start().starts_with("Review") && shown.matches(['●', '○']).eq(["●"]),
@@ -78,14 +78,14 @@ fn review_asks_due_questions_once_per_day() {
     }
     let message = text(&mut state, 80, 24);
     assert!(state.lab.is_none() && message.contains("of 1 correct"), "{message}");
-    state.open(Start::Review);
+    state.open(StartScreen::Review);
     let message = &state.toast.as_ref().expect("it says why it doesn't begin").text;
     assert!(state.lab.is_none() && message.contains("nothing is due"), "{message}");
 }
 
 #[test]
 fn local_view_shows_silence_instead_of_a_crash() {
-    let mut state = State::new(Start::Home, Options::default());
+    let mut state = State::new(StartScreen::Home, StartupOptions::default());
     state.open_first_run();
     let lab = state.lab.as_mut().expect("a run is open");
     lab.running = false;
@@ -112,6 +112,6 @@ fn local_view_shows_silence_instead_of_a_crash() {
 
 #[test]
 fn local_knowledge_is_empty_before_any_message() {
-    let run = Session::new(faultlab::tui::screen_context::startup_options::first_run(), 1);
+    let run = Session::new(faultlab::testing::screen_context::startup_options::first_run(), 1);
     assert!(received_messages::latest_messages(&run, &[Address::Node(1)]).is_empty());
 }

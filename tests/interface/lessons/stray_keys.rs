@@ -1,14 +1,15 @@
 //! Presses random keys in every task, and then follows the lesson to its end.
 
 use crossterm::event::KeyCode;
-use faultlab::lessons::format::text_placeholders::NOTHING;
-use faultlab::lessons::page_content::Block;
-use faultlab::lessons::{Input, LESSONS, Page};
-use faultlab::sim::rng::mix;
-use faultlab::tui::{State, app};
+use faultlab::testing::{State, app};
+use faultlab_course::lessons::format::text_placeholders::NOTHING;
+use faultlab_course::lessons::page_content::Block;
+use faultlab_course::lessons::{Input, Page};
+use faultlab_lessons::LESSONS;
+use faultlab_sim::rng::mix;
+use faultlab_support::share;
 
 use crate::common::{former_text, open_former, press, text};
-use crate::share::share;
 
 /// Faults and their variants, healing, mechanisms, playback and stepping.
 const LETTERS: &[u8] = b"1122334455667788990cfpsuwmr ,.";

@@ -5,22 +5,23 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use faultlab::faults::{FaultSpec, Target};
-use faultlab::lab::{RunCommand, Session};
-use faultlab::lessons::format::Choice;
-use faultlab::lessons::lint::autoplay::Answers;
-use faultlab::lessons::lint::every_way;
-use faultlab::lessons::page_content::{Block, Reply};
-use faultlab::lessons::{
-    Choices, Exercise, ExerciseStep, Input, LESSONS, LessonProgress, Progress, Tutor, lint, play,
-    read_lesson,
+use faultlab::testing::State;
+use faultlab::testing::app::controllers;
+use faultlab::testing::screen_context::startup_options::{
+    StartScreen, StartupOptions, UserLessonFile,
 };
-use faultlab::sim::{Address, CrashDurability, Span};
-use faultlab::tui::State;
-use faultlab::tui::app::controllers;
-use faultlab::tui::screen_context::startup_options::{Options, Start, UserLessonFile};
-
-use crate::share::share;
+use faultlab_course::lessons::format::Choice;
+use faultlab_course::lessons::lint::autoplay::Answers;
+use faultlab_course::lessons::lint::{every_way, lint};
+use faultlab_course::lessons::page_content::{Block, Reply};
+use faultlab_course::lessons::{
+    Choices, Exercise, ExerciseStep, Input, LessonProgress, Progress, Tutor, play, read_lesson,
+};
+use faultlab_lab::{RunCommand, Session};
+use faultlab_lessons::LESSONS;
+use faultlab_protocols::faults::{FaultSpec, Target};
+use faultlab_sim::{Address, CrashDurability, Span};
+use faultlab_support::share;
 
 /// A lesson with one step of every kind.
 const SMALL: &str = include_str!("../../lessons/small.ron");
@@ -91,7 +92,7 @@ fn stop(node: u16) -> RunCommand {
 #[test]
 #[ignore = "slow"]
 fn the_small_lesson_and_the_template_pass_the_linter() {
-    let start = ("start.ron", faultlab::lessons::START);
+    let start = ("start.ron", faultlab_assets::LESSON_TEMPLATE);
     for (name, text) in [("small.ron", SMALL), start] {
         let reports: Vec<String> = lint(name, text).iter().map(ToString::to_string).collect();
         assert!(reports.is_empty(), "{}", reports.join("\n\n"));
@@ -104,6 +105,9 @@ fn every_lesson_file_is_registered() {
     let listed: BTreeSet<&str> = LESSONS.iter().map(|(_, text)| *text).collect();
     for entry in std::fs::read_dir(folder).expect("the folder is there") {
         let path = entry.expect("a folder can be listed").path();
+        if path.extension().is_none_or(|ending| ending != "ron") {
+            continue;
+        }
         let text = std::fs::read_to_string(&path).expect("a lesson is text");
         assert!(listed.contains(text.as_str()), "{} is not in LESSONS", path.display());
     }
@@ -112,7 +116,7 @@ fn every_lesson_file_is_registered() {
 #[test]
 #[ignore = "slow"]
 fn every_path_through_a_lesson_completes_and_fills_all_placeholders() {
-    for (name, text) in &LESSONS[faultlab::lessons::COURSE..] {
+    for (name, text) in &LESSONS[faultlab_lessons::COURSE..] {
         let lesson = read_lesson(name, text)
             .expect("it is a lesson")
             .into_exercise()
@@ -430,12 +434,12 @@ fn author(file: &Path) -> State {
         }]
     };
     std::fs::write(file, SMALL).expect("written");
-    let options = Options {
+    let options = StartupOptions {
         lesson_paths: vec![file.to_owned()],
         read_user_lessons: read,
-        ..Options::default()
+        ..StartupOptions::default()
     };
-    let start = Start::Lesson(file.display().to_string());
+    let start = StartScreen::Lesson(file.display().to_string());
     let mut state = State::new(start, options);
     for input in [Input::Next, Input::Skip, Input::Next, Input::Digit(2), Input::Digit(3)] {
         controllers::drive_lesson::step(&mut state, input);

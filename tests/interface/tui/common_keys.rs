@@ -1,12 +1,12 @@
 //! Visits every screen, and tries the keys that all of them have.
 
-use faultlab::lessons::LessonProgress;
-use faultlab::lessons::progress::Answer;
-use faultlab::tui::app::controllers::{design, on_call};
-use faultlab::tui::screen_context::startup_options::Start;
-use faultlab::tui::screen_context::{OpenScreen, builtin_content};
-use faultlab::tui::talk::presenter::Presenter;
-use faultlab::tui::{State, app};
+use faultlab::testing::app::controllers::{design, on_call};
+use faultlab::testing::screen_context::startup_options::StartScreen;
+use faultlab::testing::screen_context::{OpenScreen, builtin_content};
+use faultlab::testing::talk::presenter::Presenter;
+use faultlab::testing::{State, app};
+use faultlab_course::lessons::LessonProgress;
+use faultlab_course::lessons::progress::Answer;
 
 use super::home_and_taxonomy::{at_home, press, screen, shows};
 use crate::common::former_talk;
@@ -76,11 +76,13 @@ pub(super) fn open(what: &str, keys: &str) -> State {
     let link = on_call::open_link(&mut state, what).or_else(|| design::open_link(&mut state, what));
     match (link, what.strip_prefix("lesson ")) {
         (Some(opened), _) => opened.expect("the link is valid"),
-        (_, Some(name)) => state.open(Start::Lesson(name.to_owned())),
+        (_, Some(name)) => state.open(StartScreen::Lesson(name.to_owned())),
         _ if what.is_empty() => {}
         _ if what == "older talk" => {
-            state
-                .open(Start::Talk(Box::new(Presenter::new(String::new(), former_talk("silence")))));
+            state.open(StartScreen::Talk(Box::new(Presenter::new(
+                String::new(),
+                former_talk("silence"),
+            ))));
         }
         _ if what == "review" => open_review(&mut state),
         _ if what == "last page" => finish_lesson(&mut state),
@@ -99,12 +101,12 @@ fn open_review(state: &mut State) {
         let answers = [("when".to_owned(), wrong)].into();
         Ok(LessonProgress { answers, reached: 3, ..LessonProgress::default() })
     };
-    state.open(Start::Review);
+    state.open(StartScreen::Review);
 }
 
 /// Takes the first lesson, choosing the first answer to each question and skipping each task.
 fn finish_lesson(state: &mut State) {
-    state.open(Start::Lesson("fault-error-failure".to_owned()));
+    state.open(StartScreen::Lesson("fault-error-failure".to_owned()));
     let mut keys = ["1", "x", "enter", "enter"].into_iter().cycle().take(200);
     let has_ended = keys.any(|key| play(state, key).contains("Remember"));
     assert!(has_ended, "{}", screen(state));

@@ -2,16 +2,16 @@
 
 #![allow(clippy::unwrap_used)]
 
-use faultlab::causes::RunVariant;
-use faultlab::faults::{FaultSpec, Target};
-use faultlab::lab::scenario::builtin;
-use faultlab::lab::session::lockstep_comparison::ComparisonRun;
-use faultlab::lab::{Change, RunCommand, Seek, Session, read_scenario};
-use faultlab::sim::{Address, EventId, FaultId, Instant, Span};
-use faultlab::tui::app::draw;
-use faultlab::tui::input::command::Command;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::{self, draw};
+use faultlab::testing::input::command::Command;
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab_analysis::causes::RunVariant;
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::session::lockstep_comparison::ComparisonRun;
+use faultlab_lab::{Change, RunCommand, Seek, Session, read_scenario};
+use faultlab_protocols::faults::{FaultSpec, Target};
+use faultlab_sim::{Address, EventId, FaultId, Instant, Span};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
@@ -151,8 +151,8 @@ fn drawn(state: &State, width: u16, height: u16) -> String {
 #[test]
 fn compare_key_opens_a_synchronised_run_without_the_fault() {
     let session = opened("leader-crash", 1);
-    let start = Start::Replay { session: Box::new(session), name: "a run".to_owned() };
-    let mut state = State::new(start, Options::default());
+    let start = StartScreen::Replay { session: Box::new(session), name: "a run".to_owned() };
+    let mut state = State::new(start, StartupOptions::default());
     let lab = state.lab.as_mut().unwrap();
     lab.simulate_to(at(5_100), u64::MAX);
     lab.refresh();

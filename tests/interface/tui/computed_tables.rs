@@ -1,19 +1,19 @@
 //! Keyboard-driven tests of the full-screen tables: tolerance, lattice, mechanisms and remedies.
 
 use crossterm::event::KeyCode;
-use faultlab::oracles::Finding;
-use faultlab::tui::app::draw;
-use faultlab::tui::screen_context::OpenScreen;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::widgets::theme::StyleRole;
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::{self, draw};
+use faultlab::testing::screen_context::OpenScreen;
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::widgets::theme::StyleRole;
+use faultlab_protocols::oracles::Finding;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::common::{press, text};
 
 fn at_home() -> State {
-    State::new(Start::Home, Options::default())
+    State::new(StartScreen::Home, StartupOptions::default())
 }
 
 fn letter(state: &mut State, letter: char) {

@@ -4,12 +4,12 @@
 #[path = "../../../examples/custom_protocol.rs"]
 mod example;
 
-use faultlab::causes::{Remedies, RunVariant};
-use faultlab::lab::Change;
 use faultlab::prelude::*;
-use faultlab::tui::app::draw::draw;
-use faultlab::tui::input::command::Command;
-use faultlab::tui::{Options, Start, State, app};
+use faultlab::testing::app::draw::draw;
+use faultlab::testing::input::command::Command;
+use faultlab::testing::{StartScreen, StartupOptions, State, app};
+use faultlab_analysis::causes::{Remedies, RunVariant};
+use faultlab_lab::Change;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
@@ -22,8 +22,8 @@ fn played() -> Session {
 }
 
 fn opened() -> State {
-    let start = Start::Replay { session: Box::new(played()), name: "example".to_owned() };
-    State::new(start, Options::default())
+    let start = StartScreen::Replay { session: Box::new(played()), name: "example".to_owned() };
+    State::new(start, StartupOptions::default())
 }
 
 fn frame(state: &mut State) -> String {
@@ -56,7 +56,7 @@ fn the_lab_shows_the_violation_and_seeks_back_to_before_it() {
 #[test]
 fn a_restart_keeps_the_protocol_and_sharing_is_refused() {
     let mut state = opened();
-    faultlab::tui::app::perform(&mut state, Command::Share);
+    faultlab::testing::app::perform(&mut state, Command::Share);
     assert!(state.overlay.is_none() && state.toast.is_some(), "it cannot be shared");
     app::perform(&mut state, Command::Again);
     let mut again = state.lab.as_ref().expect("a run is open").session().clone();

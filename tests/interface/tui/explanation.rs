@@ -3,16 +3,15 @@
 
 #![allow(clippy::unwrap_used)]
 
-use faultlab::faults::{FaultSpec, Target};
-use faultlab::lab::scenario::builtin;
-use faultlab::lab::{RunCommand, read_scenario};
-use faultlab::sim::Span;
-use faultlab::tui::app::draw;
-use faultlab::tui::input::Code;
-use faultlab::tui::input::command::Arrow;
-use faultlab::tui::input::command::Command;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::{self, draw};
+use faultlab::testing::input::Code;
+use faultlab::testing::input::command::{Arrow, Command};
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{RunCommand, read_scenario};
+use faultlab_protocols::faults::{FaultSpec, Target};
+use faultlab_sim::Span;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
@@ -20,7 +19,7 @@ use ratatui::layout::Rect;
 fn leader_crashed() -> State {
     let name = builtin::DEFAULT;
     let scenario = read_scenario(name, builtin::find(name).unwrap()).unwrap();
-    let mut state = State::new(Start::lab(scenario, 1, name), Options::default());
+    let mut state = State::new(StartScreen::lab(scenario, 1, name), StartupOptions::default());
     advance(&mut state, Span::secs(1));
     let fault = FaultSpec::CrashStop { node: Target::Leader };
     state.lab.as_mut().unwrap().apply(RunCommand::Inject { fault, heal_after: None });

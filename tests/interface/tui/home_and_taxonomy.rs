@@ -3,15 +3,15 @@
 
 use std::collections::BTreeMap;
 
-use faultlab::faults;
-use faultlab::faults::FAULTS;
-use faultlab::lessons::{COURSE, LESSONS, LessonProgress, read_lesson};
-use faultlab::tui::app::touch_buttons::Button;
-use faultlab::tui::app::{controllers, draw};
-use faultlab::tui::input::{Code, Event, Key, Mouse, fault_keys};
-use faultlab::tui::screen_context::startup_options::{HomeEntry, Options, Start};
-use faultlab::tui::screen_context::{OpenScreen, builtin_content};
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::touch_buttons::Button;
+use faultlab::testing::app::{self, controllers, draw};
+use faultlab::testing::input::{Code, Event, Key, Mouse, fault_keys};
+use faultlab::testing::screen_context::startup_options::{HomeEntry, StartScreen, StartupOptions};
+use faultlab::testing::screen_context::{OpenScreen, builtin_content};
+use faultlab_course::lessons::{LessonProgress, read_lesson};
+use faultlab_lessons::{COURSE, LESSONS};
+use faultlab_protocols::faults::{self, FAULTS};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
@@ -23,14 +23,14 @@ pub(super) fn listed(progress: &BTreeMap<String, LessonProgress>) -> Vec<HomeEnt
 }
 
 pub(super) fn at_home(size: (u16, u16)) -> State {
-    let options = Options {
+    let options = StartupOptions {
         list_home_entries: || listed(&BTreeMap::new()),
         open: |kind, name| {
             builtin_content::lesson(kind, name).map_or_else(|| builtin_content::named(name), Ok)
         },
-        ..Options::default()
+        ..StartupOptions::default()
     };
-    let mut state = State::new(Start::Home, options);
+    let mut state = State::new(StartScreen::Home, options);
     state.size = size;
     controllers::open_home_selection::list(&mut state);
     state

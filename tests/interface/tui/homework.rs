@@ -2,22 +2,23 @@
 
 #![allow(clippy::unwrap_used)]
 
-use faultlab::lab::Replay;
-use faultlab::sim::{Address, Span};
-use faultlab::talks::{self, homework_grading::mark};
-use faultlab::tui::app::state::Overlay;
-use faultlab::tui::input::keymap::parse;
-use faultlab::tui::screen_context::builtin_content;
-use faultlab::tui::screen_context::startup_options::{Options, Shared};
-use faultlab::tui::views::view_inputs::Selection;
-use faultlab::tui::{State, app};
+use faultlab::testing::app::state::Overlay;
+use faultlab::testing::input::keymap::parse;
+use faultlab::testing::screen_context::builtin_content;
+use faultlab::testing::screen_context::startup_options::{Shared, StartupOptions};
+use faultlab::testing::views::view_inputs::Selection;
+use faultlab::testing::{State, app};
+use faultlab_course::talks;
+use faultlab_course::talks::homework_grading::mark;
+use faultlab_lab::Replay;
+use faultlab_sim::{Address, Span};
+use faultlab_support::share;
 use itertools::Itertools;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
 use crate::common::text;
-use crate::share::share;
 
 const READ_INDEX_OFF: &str = "M down down enter esc";
 const FSYNC_OFF: &str = "M down down down down enter esc";
@@ -31,7 +32,7 @@ fn wait(state: &mut State, millis: u64) {
 /// Presses each group of keys after a pause, and then lets the run settle. `n2` selects that node.
 fn play(talk: &str, groups: &[&str], mut pause_ms: impl FnMut() -> u64) -> State {
     let start = builtin_content::named(&format!("homework/{talk}")).unwrap();
-    let mut state = State::new(start, Options::default());
+    let mut state = State::new(start, StartupOptions::default());
     for keys in groups {
         wait(&mut state, pause_ms());
         for key in keys.split(' ') {
@@ -119,7 +120,7 @@ fn another_protocol_gets_no_hint_about_raft() {
     let mut homework = talks::find("assumptions").unwrap().unwrap().homework.unwrap();
     "quorum-store-steady".clone_into(&mut homework.scenario);
     let mut state =
-        State::new(builtin_content::named(&homework.scenario).unwrap(), Options::default());
+        State::new(builtin_content::named(&homework.scenario).unwrap(), StartupOptions::default());
     wait(&mut state, 700);
     app::input(&mut state, parse("1").unwrap());
     let replay = Replay::of(state.lab.as_ref().unwrap().session());
@@ -215,7 +216,7 @@ fn the_top_row_agrees_with_grade_after_any_keys() {
                 "{context}"
             );
             let start = builtin_content::named(&token).unwrap();
-            let mut reopened = State::new(start, Options::default());
+            let mut reopened = State::new(start, StartupOptions::default());
             assert_eq!(top_row(&mut reopened), Some(is_solved), "{context}");
 
             let session = state.lab.as_ref().unwrap().session();
@@ -244,7 +245,7 @@ fn an_action_that_is_taken_back_does_not_count() {
 fn a_run_is_unsaved_again_once_it_solves_the_homework() {
     let start = builtin_content::named("homework/silence").unwrap();
     let share = |_: &_| Ok(Shared { token: String::new(), file: None });
-    let mut state = State::new(start, Options { share, ..Options::default() });
+    let mut state = State::new(start, StartupOptions { share, ..StartupOptions::default() });
     press(&mut state, &format!("{READ_INDEX_OFF} 8 c s esc"));
     assert_eq!(state.unsaved_homework(), []);
     wait(&mut state, 4_000);

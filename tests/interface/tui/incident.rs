@@ -1,22 +1,22 @@
 //! Tests of the incident screen, driven by keys: the Facebook outage replay, its what-if variants,
 //! its talk and its exam.
 
-use crate::share::share;
-use faultlab::talks;
-use faultlab::tui::app::talk_rehearsal::KeyTiming;
-use faultlab::tui::app::touch_buttons::Button;
-use faultlab::tui::app::{draw, talk_rehearsal};
-use faultlab::tui::input::Code;
-use faultlab::tui::screen_context::builtin_content;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::talk_rehearsal::{self, KeyTiming};
+use faultlab::testing::app::touch_buttons::Button;
+use faultlab::testing::app::{self, draw};
+use faultlab::testing::input::Code;
+use faultlab::testing::screen_context::builtin_content;
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab_course::talks;
+use faultlab_support::share;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
 const SIZES: [(u16, u16); 5] = [(80, 24), (100, 30), (120, 36), (140, 45), (200, 60)];
 
-fn open(start: Start) -> State {
-    State::new(start, Options { reduced_motion: true, ..Options::default() })
+fn open(start: StartScreen) -> State {
+    State::new(start, StartupOptions { reduced_motion: true, ..StartupOptions::default() })
 }
 
 fn replay() -> State {

@@ -1,15 +1,15 @@
 //! Tests that every screen follows the keymap, has help and search, and ignores keys while hidden.
 
-use faultlab::talks;
-use faultlab::tui::app::controllers::{design, on_call, open_home_selection};
-use faultlab::tui::app::state::Overlay;
-use faultlab::tui::app::{self, draw};
-use faultlab::tui::input::command::Command;
-use faultlab::tui::input::keymap::{Keymap, parse};
-use faultlab::tui::input::{Code, Event, Key, Modifiers, Mouse};
-use faultlab::tui::screen_context::{OpenScreen, builtin_content};
-use faultlab::tui::talk::presenter::Presenter;
-use faultlab::tui::{Options, Start, State};
+use faultlab::testing::app::controllers::{design, on_call, open_home_selection};
+use faultlab::testing::app::state::Overlay;
+use faultlab::testing::app::{self, draw};
+use faultlab::testing::input::command::Command;
+use faultlab::testing::input::keymap::{Keymap, parse};
+use faultlab::testing::input::{Code, Event, Key, Modifiers, Mouse};
+use faultlab::testing::screen_context::{OpenScreen, builtin_content};
+use faultlab::testing::talk::presenter::Presenter;
+use faultlab::testing::{StartScreen, StartupOptions, State};
+use faultlab_course::talks;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
@@ -27,18 +27,18 @@ const TOURS: [(&str, &[&str]); 8] = [
     ("oncall-4", &["", "d", "l l"]),
 ];
 
-fn open(link: &str, options: Options) -> State {
+fn open(link: &str, options: StartupOptions) -> State {
     let start = match link {
-        "lesson" => Start::Lesson("fault-error-failure".to_owned()),
-        "exercise" => Start::Lesson("silence-five".to_owned()),
+        "lesson" => StartScreen::Lesson("fault-error-failure".to_owned()),
+        "exercise" => StartScreen::Lesson("silence-five".to_owned()),
         "talk" => {
             let talk = talks::find("silence").and_then(Result::ok).expect("it is built in");
-            Start::Talk(Box::new(Presenter::new("silence".to_owned(), talk)))
+            StartScreen::Talk(Box::new(Presenter::new("silence".to_owned(), talk)))
         }
-        _ => builtin_content::named(link).unwrap_or(Start::Home),
+        _ => builtin_content::named(link).unwrap_or(StartScreen::Home),
     };
     let list_home_entries = || builtin_content::scenarios().into_iter().take(3).collect();
-    let mut state = State::new(start, Options { list_home_entries, ..options });
+    let mut state = State::new(start, StartupOptions { list_home_entries, ..options });
     open_home_selection::list(&mut state);
     let opened =
         on_call::open_link(&mut state, link).or_else(|| design::open_link(&mut state, link));
@@ -47,8 +47,11 @@ fn open(link: &str, options: Options) -> State {
     state
 }
 
-fn with_keys(keymap: &str) -> Options {
-    Options { keys: Some(("keys.ron".to_owned(), keymap.to_owned())), ..Options::default() }
+fn with_keys(keymap: &str) -> StartupOptions {
+    StartupOptions {
+        keys: Some(("keys.ron".to_owned(), keymap.to_owned())),
+        ..StartupOptions::default()
+    }
 }
 
 /// Waits for a case or a design, but leaves a run where it is.
@@ -75,7 +78,7 @@ fn frame(state: &State) -> Buffer {
 }
 
 /// Calls `check` on every screen of the tours, with its text.
-fn on_every_screen(options: &Options, check: impl Fn(&mut State, &str)) {
+fn on_every_screen(options: &StartupOptions, check: impl Fn(&mut State, &str)) {
     for (link, steps) in TOURS {
         let (mut state, mut seen) = (open(link, options.clone()), Vec::new());
         for keys in steps {
@@ -117,7 +120,7 @@ fn check_too_small(state: &mut State, screen: &str) {
 #[test]
 #[ignore = "slow"]
 fn every_screen_has_help_and_search_and_ignores_keys_while_it_is_too_small() {
-    on_every_screen(&Options::default(), |state, screen| {
+    on_every_screen(&StartupOptions::default(), |state, screen| {
         check_help_and_search(state, screen, ["? f1", ":"]);
         check_too_small(state, screen);
     });
@@ -127,7 +130,7 @@ fn every_screen_has_help_and_search_and_ignores_keys_while_it_is_too_small() {
 #[ignore = "slow"]
 fn every_screen_follows_the_keymap_and_spells_its_arrows_in_ascii() {
     let keymap = r#"{ "help": ["Y"], "palette": ["Z"], "quit": ["Q"] }"#;
-    on_every_screen(&Options { ascii: true, ..with_keys(keymap) }, |state, screen| {
+    on_every_screen(&StartupOptions { ascii: true, ..with_keys(keymap) }, |state, screen| {
         assert!(!screen.contains("^d") && !screen.contains("<> "), "{screen}");
         assert!(!screen.contains("? help") && !screen.contains("q quit"), "{screen}");
         for former in ["?", "f1", ":", "q"] {
@@ -155,7 +158,7 @@ fn rebound_keys_do_what_the_defaults_did() {
         ("design", "down enter 1 enter enter down i", "J O C O O J I"),
         ("oncall-4", "down p 1 i d esc", "J N C I d B"),
     ] {
-        let mut states = [open(link, Options::default()), open(link, with_keys(REBOUND))];
+        let mut states = [open(link, StartupOptions::default()), open(link, with_keys(REBOUND))];
         for (default, rebound) in default.split(' ').zip(rebound.split(' ')) {
             let before = frame(&states[0]);
             press(&mut states[0], default);
@@ -179,7 +182,8 @@ fn rebound_keys_do_what_the_defaults_did() {
 #[ignore = "slow"]
 fn the_search_finds_a_screens_own_commands_and_a_run_opens_in_front_of_it() {
     let open_listed = |_, name: &str| builtin_content::named(name);
-    let mut state = open("design", Options { open: open_listed, ..with_keys(r#"{ "hint": [] }"#) });
+    let mut state =
+        open("design", StartupOptions { open: open_listed, ..with_keys(r#"{ "hint": [] }"#) });
     let form = press(&mut state, "enter 1 enter enter");
     assert!(press(&mut state, ": h i n t enter").contains("Hint 1"));
     app::perform(&mut state, Command::Listed(0));
@@ -199,7 +203,7 @@ fn the_search_finds_a_screens_own_commands_and_a_run_opens_in_front_of_it() {
 
 #[test]
 fn help_and_search_return_to_a_table_and_only_the_quit_key_stops_at_it() {
-    let mut state = open("leader-crash", Options::default());
+    let mut state = open("leader-crash", StartupOptions::default());
     let table = press(&mut state, "t");
     assert_eq!(press(&mut state, "? q"), table);
     assert_eq!(press(&mut state, ": f1 : l i g h t space t h e m e enter"), table);
@@ -218,7 +222,7 @@ fn a_character_typed_with_alt_graph_is_the_plain_key() {
     let modifiers = Modifiers { alt: true, ..Modifiers::CONTROL };
     for (link, typed) in [("leader-crash", ']'), ("design", '?'), ("lesson", 'g'), ("home", 'T')] {
         let [plain, with_alt_graph] = [Modifiers::NONE, modifiers].map(|modifiers| {
-            let mut state = open(link, Options::default());
+            let mut state = open(link, StartupOptions::default());
             let before = press(&mut state, "");
             app::input(&mut state, Key { code: Code::Char(typed), modifiers });
             Some(press(&mut state, "")).filter(|after| *after != before)
@@ -231,7 +235,7 @@ fn a_character_typed_with_alt_graph_is_the_plain_key() {
 
 #[test]
 fn single_steps_and_the_protocol_menu_have_names_and_keys() {
-    let mut state = open("leader-crash", Options::default());
+    let mut state = open("leader-crash", StartupOptions::default());
     let moves = |state: &State| state.lab.as_ref().map(|lab| lab.session().position().steps);
     for (name, key, expected) in
         [("next-single", '>', 1), ("previous-single", '<', 0), ("protocol", 'P', 0)]

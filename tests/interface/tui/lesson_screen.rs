@@ -2,9 +2,10 @@
 //! explain why.
 
 use crossterm::event::KeyCode;
-use faultlab::lessons::{Input, LESSONS};
-use faultlab::tui::lab::exercise_controller::ExerciseController;
-use faultlab::tui::{State, app};
+use faultlab::testing::lab::exercise_controller::ExerciseController;
+use faultlab::testing::{State, app};
+use faultlab_course::lessons::Input;
+use faultlab_lessons::LESSONS;
 
 use crate::common::{open_former as begin, press, text};
 

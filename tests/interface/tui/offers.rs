@@ -1,21 +1,21 @@
 //! Reads the keys that each screen offers off that screen, and tries them all.
 
-use faultlab::lab::{Replay, Session};
-use faultlab::sim::{ClientReport, EventKind, ProcessState, Record};
-use faultlab::tui::State;
-use faultlab::tui::app::state::Overlay;
-use faultlab::tui::app::{self, draw};
-use faultlab::tui::input::keymap::parse;
-use faultlab::tui::input::{Event, Mouse};
-use faultlab::tui::overlays::modal_prompts::Prompt;
-use faultlab::tui::widgets::theme::StyleRole;
+use faultlab::testing::State;
+use faultlab::testing::app::state::Overlay;
+use faultlab::testing::app::{self, draw};
+use faultlab::testing::input::keymap::parse;
+use faultlab::testing::input::{Event, Mouse};
+use faultlab::testing::overlays::modal_prompts::Prompt;
+use faultlab::testing::widgets::theme::StyleRole;
+use faultlab_lab::{Replay, Session};
+use faultlab_sim::{ClientReport, EventKind, ProcessState, Record};
+use faultlab_support::share;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Modifier;
 
 use super::common_keys::{EXAM, SCREENS, open, play, settle};
 use super::home_and_taxonomy::{press, screen, shows};
-use crate::share::share;
 
 /// The lab as opened from elsewhere, and manual mode.
 const LABS: [(&str, &str, &str); 11] = [
@@ -294,7 +294,7 @@ fn a_crashed_node_restarts_with_or_without_its_disk() {
                 .iter()
                 .position(|it| it.process_state == ProcessState::Down)
                 .expect("a crash");
-            lab.select(faultlab::tui::Selection::Member(lab.snapshot.nodes[down].address));
+            lab.select(faultlab::testing::Selection::Member(lab.snapshot.nodes[down].address));
             play(&mut state, &format!("2 {letter}"));
             let lab = state.lab.as_ref().expect("a run");
             assert_eq!(lab.snapshot.nodes[down].process_state, ProcessState::Up);

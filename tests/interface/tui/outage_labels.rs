@@ -1,11 +1,11 @@
 //! Checks that no view labels a crashed, paused or partitioned node as gray or as a false alarm.
 
-use faultlab::faults::{Cut, FaultSpec, Target};
-use faultlab::lab::scenario::builtin;
-use faultlab::lab::{RunCommand, Session, read_scenario};
-use faultlab::sim::{Address, Span};
-use faultlab::tui::lab::Lab;
-use faultlab::tui::{Pane, RunView, Selection, Theme, ViewOptions};
+use faultlab::testing::lab::Lab;
+use faultlab::testing::{Pane, RunView, Selection, Theme, ViewOptions};
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{RunCommand, Session, read_scenario};
+use faultlab_protocols::faults::{Cut, FaultSpec, Target};
+use faultlab_sim::{Address, Span};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
@@ -30,12 +30,12 @@ fn shown(lab: &Lab) -> String {
     };
     // Skip the log pane, because it shows a process-wide log that other tests also write to.
     for view in
-        faultlab::tui::overview::details::VIEWS.iter().filter(|view| view.pane() != Pane::Log)
+        faultlab::testing::overview::details::VIEWS.iter().filter(|view| view.pane() != Pane::Log)
     {
         add(&|area, buf| view.render(&moment, &options, area, buf, &mut Vec::new()));
     }
     add(&|area, buf| {
-        faultlab::tui::views::sequence_diagram::draw(
+        faultlab::testing::views::sequence_diagram::draw(
             &moment,
             &options,
             None,

@@ -1,16 +1,15 @@
 //! Tests that the lab's overview screen names the injected fault, and that no frame of a run
 //! contradicts itself.
 
-use faultlab::faults::FAULTS;
-use faultlab::lab::scenario::builtin;
-use faultlab::lab::{Origin, read_scenario};
-use faultlab::sim::{ProcessState, Span};
-use faultlab::tui::app::{draw, talk_rehearsal};
-use faultlab::tui::input::Code;
-use faultlab::tui::input::command::Command;
-use faultlab::tui::input::{Event, Mouse};
-use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::{self, draw, talk_rehearsal};
+use faultlab::testing::input::command::Command;
+use faultlab::testing::input::{Code, Event, Mouse};
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{Origin, read_scenario};
+use faultlab_protocols::faults::FAULTS;
+use faultlab_sim::{ProcessState, Span};
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -33,7 +32,7 @@ const SIZES: [(u16, u16); 4] = [(80, 24), (100, 30), (120, 36), (200, 60)];
 fn open(name: &str, seed: u64) -> State {
     let text = builtin::find(name).expect("a built-in scenario");
     let scenario = read_scenario(name, text).expect("a valid scenario");
-    let mut state = State::new(Start::lab(scenario, seed, name), Options::default());
+    let mut state = State::new(StartScreen::lab(scenario, seed, name), StartupOptions::default());
     advance(&mut state, 1_000);
     state
 }
@@ -415,7 +414,7 @@ fn a_cause_is_marked_only_after_its_rerun_and_a_click_on_its_bar_seeks() {
 #[ignore = "slow"]
 fn the_first_three_keys_end_with_a_failure_and_its_cause() {
     for frames in [0, 3, 10, 20, 30, 60] {
-        let mut state = State::new(Start::Home, Options::default());
+        let mut state = State::new(StartScreen::Home, StartupOptions::default());
         for key in [Code::Enter, Code::Char('1'), Code::Char('w')] {
             app::input(&mut state, key);
             (0..frames).for_each(|_| app::tick(&mut state, 33_000, &mut || false));
@@ -462,8 +461,8 @@ fn an_hour_long_run_keeps_every_lane() {
         nodes: 3, workload: Register(clients: 1, rate_per_second: 2), until: "1h",
         faults: [(id: "a", at: "30s", until: "60s", fault: Pause(node: Leader)),
                  (id: "b", at: "3000s", fault: CrashStop(node: Leader))])"#;
-    let start = Start::lab(read_scenario("hour", text).expect("valid"), 1, "hour");
-    let mut state = State::new(start, Options::default());
+    let start = StartScreen::lab(read_scenario("hour", text).expect("valid"), 1, "hour");
+    let mut state = State::new(start, StartupOptions::default());
     (0..59).for_each(|_| advance(&mut state, 60_000));
     finish_reruns(&mut state);
     let frame = Frame::of(&mut state, SIZES[2]);

@@ -1,14 +1,14 @@
 //! Tests of individual panes, drawn from hand-built snapshots so that they are independent of the
 //! engine.
 
-use faultlab::lab::scenario::builtin;
-use faultlab::lab::{Session, read_scenario};
-use faultlab::sim::protocol::MessageKind;
-use faultlab::sim::{
+use faultlab::testing::{Pane, RunView, Selection, Theme, ViewOptions};
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{Session, read_scenario};
+use faultlab_sim::protocol::MessageKind;
+use faultlab_sim::{
     Address, CrashDurability, EventId, Flight, Instant, MessageClass, MessageSummary, NodeSnapshot,
     NodeStatus, ProcessState, Role, Span, WorldSnapshot,
 };
-use faultlab::tui::{Pane, RunView, Selection, Theme, ViewOptions};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
@@ -54,7 +54,7 @@ fn pane(which: Pane, snapshot: &WorldSnapshot, size: (u16, u16), target: Selecti
     let mut options = ViewOptions::at_rest(&theme);
     options.target = target;
     let mut buf = Buffer::empty(Rect::new(0, 0, size.0, size.1));
-    let view = faultlab::tui::overview::details::VIEWS
+    let view = faultlab::testing::overview::details::VIEWS
         .iter()
         .find(|view| view.pane() == which)
         .expect("each pane has one");

@@ -3,16 +3,16 @@
 
 #![allow(clippy::unwrap_used)]
 
-use faultlab::sim::ProcessState;
-use faultlab::talks::{Phase, TalkPosition, Votes};
-use faultlab::tui::app::controllers;
-use faultlab::tui::app::touch_buttons::{self, Button};
-use faultlab::tui::input::Event;
-use faultlab::tui::input::keymap::{Keymap, parse};
-use faultlab::tui::screen_context::OpenScreen;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::talk::presenter::Presenter;
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::touch_buttons::{self, Button};
+use faultlab::testing::app::{self, controllers};
+use faultlab::testing::input::Event;
+use faultlab::testing::input::keymap::{Keymap, parse};
+use faultlab::testing::screen_context::OpenScreen;
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::talk::presenter::Presenter;
+use faultlab_course::talks::{Phase, TalkPosition, Votes};
+use faultlab_sim::ProcessState;
 
 use crate::common::{FORMER_TALKS, former_talk, text};
 
@@ -23,7 +23,10 @@ fn open(name: &str, stop: TalkPosition, keys: &str) -> State {
     let mut show = Presenter::new(name.to_owned(), former_talk(name));
     show.stop = stop;
     let keys = Some(("keys.ron".to_owned(), keys.to_owned()));
-    State::new(Start::Talk(Box::new(show)), Options { keys, ..Options::default() })
+    State::new(
+        StartScreen::Talk(Box::new(show)),
+        StartupOptions { keys, ..StartupOptions::default() },
+    )
 }
 
 fn press(state: &mut State, keys: &str) {

@@ -5,16 +5,16 @@
 
 use std::fmt::Write;
 
-use faultlab::causes::Chain;
-use faultlab::faults::{Cut, FaultSpec, Target};
-use faultlab::lab::scenario::{BoundsSpec, DiskSpec, Mechanism, NetworkSpec, TopologySpec};
-use faultlab::lab::{RunCommand, Scenario, Seek, Session};
-use faultlab::protocols::ProtocolSpec;
-use faultlab::protocols::raft::RaftSpec;
-use faultlab::sim::{Address, CrashDurability, EventId, Instant, Span};
-use faultlab::tui::overview::details::draw;
-use faultlab::tui::{Pane, RunView, Selection, Theme, ViewOptions};
-use faultlab::workloads::WorkloadSpec;
+use faultlab::testing::overview::details::draw;
+use faultlab::testing::{Pane, RunView, Selection, Theme, ViewOptions};
+use faultlab_analysis::causes::Chain;
+use faultlab_lab::scenario::{BoundsSpec, DiskSpec, Mechanism, NetworkSpec, TopologySpec};
+use faultlab_lab::{RunCommand, Scenario, Seek, Session};
+use faultlab_protocols::faults::{Cut, FaultSpec, Target};
+use faultlab_protocols::protocols::ProtocolSpec;
+use faultlab_protocols::protocols::raft::RaftSpec;
+use faultlab_protocols::workloads::WorkloadSpec;
+use faultlab_sim::{Address, CrashDurability, EventId, Instant, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -38,7 +38,7 @@ fn scenario(nodes: u16, title: &str) -> Scenario {
         retired_switches: Vec::new(),
         faults: Vec::new(),
         expect: Vec::new(),
-        slo: faultlab::lab::scenario::slo::Slo::default(),
+        slo: faultlab_lab::scenario::slo::Slo::default(),
         bounds: BoundsSpec::default(),
         until: Span::secs(20),
     }
@@ -193,7 +193,7 @@ fn selection_applies_to_every_view() {
     let suspicion = session.newest_records().find(|record| {
         matches!(
             record.what,
-            faultlab::sim::EventKind::Noted(faultlab::sim::ProtocolEvent::Suspects(_))
+            faultlab_sim::EventKind::Noted(faultlab_sim::ProtocolEvent::Suspects(_))
         )
     });
     let event: EventId = suspicion.expect("somebody suspected the crashed leader").id;
@@ -212,8 +212,8 @@ fn selection_applies_to_every_view() {
 }
 
 fn embedded(name: &str, until: Span) -> Session {
-    let file = faultlab::lab::scenario::builtin::find(name).expect("it comes with the program");
-    let scenario = faultlab::lab::read_scenario(name, file).expect("it is good");
+    let file = faultlab_lab::scenario::builtin::find(name).expect("it comes with the program");
+    let scenario = faultlab_lab::read_scenario(name, file).expect("it is good");
     let mut session = Session::new(scenario, 1);
     advance_millis(&mut session, until.0 / 1_000);
     session
@@ -256,7 +256,7 @@ fn gray_node_shows_client_and_monitor_observations() {
 fn gray_node_is_detected_by_a_synthetic_transaction() {
     let session = embedded("raft-s11-gray-synthetic", Span::secs(4));
     let views = session.milestones().filter(|milestone| {
-        matches!(milestone.kind(), faultlab::lab::Kind::Gray | faultlab::lab::Kind::Suspicion)
+        matches!(milestone.kind(), faultlab_lab::Kind::Gray | faultlab_lab::Kind::Suspicion)
     });
     let told: Vec<String> = views.map(ToString::to_string).collect();
     assert!(
@@ -358,7 +358,7 @@ fn no_view_panics_at_any_size() {
             options.target = targets[usize::from(width + height) % targets.len()];
             options.event = (width % 2 == 0).then_some(last);
             options.scroll = usize::from(height) * 7;
-            for view in faultlab::tui::overview::details::VIEWS {
+            for view in faultlab::testing::overview::details::VIEWS {
                 options.focus = view.pane();
                 let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
                 let mut hits = Vec::new();
@@ -375,25 +375,24 @@ fn no_view_panics_at_any_size() {
 fn svg_export_is_deterministic() {
     let session = leader_cut_off();
     let draw = || screen(&session, &[], (80, 24), |_| (), &Theme::default());
-    let paper = faultlab::tui::export::svg::ExportPalette::DARK;
-    let picture = faultlab::tui::export::svg::svg(&draw(), &paper);
-    assert_eq!(picture, faultlab::tui::export::svg::svg(&draw(), &paper));
+    let paper = faultlab::testing::export::svg::ExportPalette::DARK;
+    let picture = faultlab::testing::export::svg::svg(&draw(), &paper);
+    assert_eq!(picture, faultlab::testing::export::svg::svg(&draw(), &paper));
     assert!(picture.contains("stale leader"));
 }
 
 /// Builds a causal chain by hand from the findings of a real run.
 fn explained(session: &Session) -> Vec<Chain> {
-    use faultlab::causes::{Confirmed, Containment, Named};
-    use faultlab::oracles::Severity;
+    use faultlab_analysis::causes::{Confirmed, Containment, Named};
+    use faultlab_protocols::oracles::Severity;
     let active = session.active_findings();
-    let of = |failure: bool| -> Vec<faultlab::oracles::Finding> {
+    let of = |failure: bool| -> Vec<faultlab_protocols::oracles::Finding> {
         let found = active.iter().filter(|finding| (finding.grade == Severity::Failure) == failure);
         found.map(|finding| (*finding).clone()).collect()
     };
     let (errors, failures) = (of(false), of(true));
     let first_effect = errors[0].event;
-    let named =
-        |id, confirmed| Named { fault: faultlab::sim::FaultId(id), first_effect, confirmed };
+    let named = |id, confirmed| Named { fault: faultlab_sim::FaultId(id), first_effect, confirmed };
     let contained = Containment {
         mechanism: "quorum",
         at: first_effect,

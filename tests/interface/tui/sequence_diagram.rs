@@ -1,16 +1,16 @@
 //! Tests of the sequence diagram: toggling it, scrolling through a whole run, and expanding a row.
 
 use crossterm::event::KeyCode;
-use faultlab::lab::MilestoneEvent;
-use faultlab::sim::{EventId, Instant};
-use faultlab::tui::State;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
+use faultlab::testing::State;
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab_lab::MilestoneEvent;
+use faultlab_sim::{EventId, Instant};
 
 use crate::common::{press, text};
 
 /// Opens a run of five Raft nodes, crashes the leader, and advances a few seconds.
 fn crashed() -> State {
-    let mut state = State::new(Start::Home, Options::default());
+    let mut state = State::new(StartScreen::Home, StartupOptions::default());
     state.open_first_run();
     let lab = state.lab.as_mut().expect("a run is open");
     lab.running = false;

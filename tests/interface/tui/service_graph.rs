@@ -1,14 +1,13 @@
 //! Tests that the service graph diagram shows every dependency and attributes failures to the right
 //! service.
 
-use faultlab::lab::read_scenario;
-use faultlab::sim::Instant;
-use faultlab::tui::app::{draw, talk_rehearsal};
-use faultlab::tui::input::Code;
-use faultlab::tui::input::command::Arrow;
-use faultlab::tui::input::command::Command;
-use faultlab::tui::screen_context::startup_options::{Options, Start};
-use faultlab::tui::{State, app};
+use faultlab::testing::State;
+use faultlab::testing::app::{self, draw, talk_rehearsal};
+use faultlab::testing::input::Code;
+use faultlab::testing::input::command::{Arrow, Command};
+use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab_lab::read_scenario;
+use faultlab_sim::Instant;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
@@ -45,7 +44,7 @@ fn open(services: &str, fault: &str, rest: &str) -> State {
             {rest})"#
     );
     let scenario = read_scenario("t", &text).expect("a valid scenario");
-    State::new(Start::lab(scenario, 1, "t"), Options::default())
+    State::new(StartScreen::lab(scenario, 1, "t"), StartupOptions::default())
 }
 
 /// Advances the simulation to `second` and returns the screen's text.

@@ -4,15 +4,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::share::share;
-use faultlab::lab::Replay;
-use faultlab::talks::{self, Phase, TALKS, TalkPosition, read_talk};
-use faultlab::tui::app::controllers::navigate_talk::jump_to;
-use faultlab::tui::app::talk_rehearsal::{KeyTiming, present, rehearse, surprises};
-use faultlab::tui::input::keymap::parse;
-use faultlab::tui::screen_context::builtin_content;
-use faultlab::tui::screen_context::startup_options::{Options, Shared};
-use faultlab::tui::{State, app};
+use faultlab::testing::app::controllers::navigate_talk::jump_to;
+use faultlab::testing::app::talk_rehearsal::{KeyTiming, present, rehearse, surprises};
+use faultlab::testing::input::keymap::parse;
+use faultlab::testing::screen_context::builtin_content;
+use faultlab::testing::screen_context::startup_options::{Shared, StartupOptions};
+use faultlab::testing::{State, app};
+use faultlab_assets::TALKS;
+use faultlab_course::talks::{self, Phase, TalkPosition, read_talk};
+use faultlab_lab::Replay;
+use faultlab_support::share;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -22,7 +23,10 @@ const TEMPLATE: &str = include_str!("../../../assets/start/talk.ron");
 
 fn open(link: &str) -> State {
     let share = |session: &_| Ok(Shared { token: Replay::of(session).to_token(), file: None });
-    State::new(builtin_content::named(link).unwrap(), Options { share, ..Options::default() })
+    State::new(
+        builtin_content::named(link).unwrap(),
+        StartupOptions { share, ..StartupOptions::default() },
+    )
 }
 
 fn press(state: &mut State, keys: &str) {
@@ -163,7 +167,7 @@ fn every_textbook_moment_is_presented_with_all_its_captions() {
 #[test]
 #[ignore = "slow"]
 fn every_lesson_is_presented_with_its_pictures() {
-    for (name, _) in share(&faultlab::lessons::LESSONS[..faultlab::lessons::COURSE]) {
+    for (name, _) in share(&faultlab_lessons::LESSONS[..faultlab_lessons::COURSE]) {
         let talk = open(&format!("talk/{name}")).presenter.unwrap().talk;
         assert_eq!(surprises(&talk, &[]), [""; 0], "{name}");
         assert!(talk.slides.iter().filter(|it| it.poll.is_some()).count() >= 3, "{name}");
@@ -175,7 +179,7 @@ fn keys_alone_make_five_slides_of_the_same_run() {
     let mut state = open("two-phase-commit");
     app::tick(&mut state, 33_000, &mut || true);
     press(&mut state, "m W enter enter D enter X right ! 1 . .");
-    let nodes = |session: &faultlab::lab::Session| {
+    let nodes = |session: &faultlab_lab::Session| {
         session.snapshot().nodes.iter().map(|it| it.process_state).collect::<Vec<_>>()
     };
     let made = nodes(state.lab.as_ref().unwrap().session());
@@ -201,10 +205,10 @@ fn the_lab_shows_a_homework_and_whether_it_is_solved() {
         "{shown}"
     );
     let lab = state.lab.as_mut().unwrap();
-    lab.apply(faultlab::lab::RunCommand::Set { switch: "read_index".to_owned(), on: false });
+    lab.apply(faultlab_lab::RunCommand::Set { switch: "read_index".to_owned(), on: false });
     state.lab.as_mut().unwrap().refresh();
     press(&mut state, "8 c");
-    state.lab.as_mut().unwrap().simulate_to(faultlab::sim::Instant(3_000_000), u64::MAX);
+    state.lab.as_mut().unwrap().simulate_to(faultlab_sim::Instant(3_000_000), u64::MAX);
     assert!(words(&mut state).contains("✓ SOLVED"));
     press(&mut state, "r r");
     assert!(words(&mut state).contains("NOT SOLVED"));
@@ -282,7 +286,7 @@ fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
     for waited_ms in (600..1_000).step_by(23) {
         let mut state = open("two-phase-commit");
         let lab = state.lab.as_mut().unwrap();
-        lab.simulate_to(faultlab::sim::Instant(waited_ms * 1_000), u64::MAX);
+        lab.simulate_to(faultlab_sim::Instant(waited_ms * 1_000), u64::MAX);
         lab.refresh();
         press(&mut state, "m");
         let stopped = words(&mut state);

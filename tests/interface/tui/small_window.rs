@@ -1,7 +1,7 @@
 //! Tests that a window below 80x24 says so, without hiding or moving anything that the user needs.
 
-use faultlab::tui::input::{Event, Mouse};
-use faultlab::tui::{State, app};
+use faultlab::testing::input::{Event, Mouse};
+use faultlab::testing::{State, app};
 use ratatui::layout::Position;
 
 use super::common_keys::open;

@@ -2,22 +2,25 @@
 
 #![allow(clippy::unwrap_used)]
 
-use faultlab::lab::{Replay, RunCommand};
-use faultlab::sim::Instant;
-use faultlab::sim::rng::mix;
-use faultlab::tui::app::controllers::{design, on_call};
-use faultlab::tui::app::state::Overlay;
-use faultlab::tui::input::keymap::parse;
-use faultlab::tui::overlays::modal_prompts::Prompt;
-use faultlab::tui::screen_context::builtin_content;
-use faultlab::tui::screen_context::startup_options::{Options, Shared, Start};
-use faultlab::tui::{State, app};
+use faultlab::testing::app::controllers::{design, on_call};
+use faultlab::testing::app::state::Overlay;
+use faultlab::testing::input::keymap::parse;
+use faultlab::testing::overlays::modal_prompts::Prompt;
+use faultlab::testing::screen_context::builtin_content;
+use faultlab::testing::screen_context::startup_options::{Shared, StartScreen, StartupOptions};
+use faultlab::testing::{State, app};
+use faultlab_lab::{Replay, RunCommand};
+use faultlab_sim::Instant;
+use faultlab_sim::rng::mix;
 
 use crate::common::text;
 
 fn open(link: &str) -> State {
     let share = |session: &_| Ok(Shared { token: Replay::of(session).to_token(), file: None });
-    State::new(builtin_content::named(link).unwrap(), Options { share, ..Options::default() })
+    State::new(
+        builtin_content::named(link).unwrap(),
+        StartupOptions { share, ..StartupOptions::default() },
+    )
 }
 
 /// Presses named keys. A word after a colon is typed into the palette.
@@ -25,7 +28,7 @@ fn press(state: &mut State, keys: &str) {
     for key in keys.split(' ') {
         if key.starts_with(':') {
             let typed = key.chars().map(|it| if it == '_' { ' ' } else { it });
-            typed.for_each(|it| _ = app::input(state, faultlab::tui::input::Code::Char(it)));
+            typed.for_each(|it| _ = app::input(state, faultlab::testing::input::Code::Char(it)));
         } else {
             app::input(state, parse(key).unwrap());
         }
@@ -153,8 +156,8 @@ fn the_keys_of_a_talk_lead_back_from_every_screen() {
     let screens: [fn(&mut State); 5] = [
         |state| _ = on_call::open_link(state, "oncall-4817"),
         |state| _ = design::open_link(state, "design"),
-        |state| state.open(Start::Lesson("fault-error-failure".to_owned())),
-        |state| state.open(Start::Lesson("exam".to_owned())),
+        |state| state.open(StartScreen::Lesson("fault-error-failure".to_owned())),
+        |state| state.open(StartScreen::Lesson("exam".to_owned())),
         State::open_first_run,
     ];
     for (index, leave) in screens.into_iter().enumerate() {

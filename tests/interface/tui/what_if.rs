@@ -2,17 +2,17 @@
 
 use std::process::Command;
 
-use faultlab::lab::{Replay, Session};
-use faultlab::sim::{Address, Instant, Span};
-use faultlab::tui::app::state::Overlay;
-use faultlab::tui::input::Event;
-use faultlab::tui::overlays::modal_prompts::Prompt;
-use faultlab::tui::views::view_inputs::{Pane, Selection};
-use faultlab::tui::{State, app};
+use faultlab::testing::app::state::Overlay;
+use faultlab::testing::input::Event;
+use faultlab::testing::overlays::modal_prompts::Prompt;
+use faultlab::testing::views::view_inputs::{Pane, Selection};
+use faultlab::testing::{State, app};
+use faultlab_lab::{Replay, Session};
+use faultlab_sim::{Address, Instant, Span};
+use faultlab_support::share;
 
 use super::common_keys::{open, play};
 use super::home_and_taxonomy::{press, screen, shows};
-use crate::share::share;
 
 const CLUSTERS: [&str; 14] = [
     "steady",

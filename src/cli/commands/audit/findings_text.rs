@@ -14,16 +14,16 @@
 
 use std::cmp::Reverse;
 
+use faultlab_analysis::experiments::audit::{
+    Audit, Edge, Fault, FaultResult, Fix, SEEDS, SearchResult, SideEffect,
+};
+use faultlab_lab::text::service_levels::describe_objective;
+use faultlab_support::english;
 use itertools::Itertools;
 
 use super::fault_id;
 use super::text::{describe_losses, describe_requests, format_percent};
 use crate::cli::output::text_layout::{WIDTH, paragraph, wrap_hanging};
-use crate::english;
-use crate::experiments::audit::{
-    Audit, Edge, Fault, FaultResult, Fix, SEEDS, SearchResult, SideEffect,
-};
-use crate::lab::text::service_levels::describe_objective;
 
 /// A row of the audit table: one fault's result, with its 1-based row number.
 struct NumberedRow<'a> {

@@ -5,14 +5,14 @@
 //! statistics during and after the fault. A *fix* is a change of settings that meets the SLO, and a
 //! *containment* only protects the requests that do not need the faulty service.
 
+use faultlab_analysis::experiments::audit::{Audit, FaultKind, FaultResult, Fix, SearchResult};
+use faultlab_lab::service_levels::{GroupServiceLevel, ObjectiveResult, Recovery};
+use faultlab_lab::{Replay, Session};
 use serde_json::{Value, json};
 
 use super::findings_text::{caller_and_callee, settings};
 use super::{fault_id, service_name};
 use crate::cli::output::service_metrics::service_levels_json::{judgement, stats};
-use crate::experiments::audit::{Audit, FaultKind, FaultResult, Fix, SearchResult};
-use crate::lab::service_levels::{GroupServiceLevel, ObjectiveResult, Recovery};
-use crate::lab::{Replay, Session};
 
 pub(super) fn report(name: &str, audit: &Audit, rows: &[FaultResult], is_met: bool) -> Value {
     let schedule = &audit.schedule;

@@ -14,21 +14,22 @@ mod text;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
+use faultlab_analysis::experiments::audit::{
+    Audit, AuditError, DURATION_MAX, Fault, FaultResult, Severity, Verdict,
+};
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::replay::REPLAY_STEPS_MAX;
+use faultlab_lab::{RunSource, run_source};
+use faultlab_sim::{Rate, Span};
+use faultlab_support::english;
+
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::paragraph;
-use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
     CliError, Result, core_count, exit_code, launch_tui, print, print_error, print_json_line,
     resolve_run_argument,
 };
-use crate::english;
-use crate::experiments::audit::{
-    Audit, AuditError, DURATION_MAX, Fault, FaultResult, Severity, Verdict,
-};
-use crate::lab::parse::name_lookup;
-use crate::lab::replay::REPLAY_STEPS_MAX;
-use crate::sim::{Rate, Span};
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 
 /// If an audit is expected to take longer than this, it first prints an estimate.
 const QUIET_SECONDS_MAX: f64 = 20.0;
@@ -164,7 +165,7 @@ fn format_estimate(seconds: f64) -> String {
 
 /// Builds the run that `--open` selects: the graph with the fault of one report row. If `row` is a
 /// number, all faults are run first, because rows are numbered by harm.
-pub fn start(args: &Args, row: &str) -> Result<Start> {
+pub fn start(args: &Args, row: &str) -> Result<StartScreen> {
     let PreparedAudit { scenario_name, audit, faults } = prepare(args)?;
     let fault = match row.parse::<usize>() {
         Ok(number) if (1..=faults.len()).contains(&number) => {
@@ -176,7 +177,7 @@ pub fn start(args: &Args, row: &str) -> Result<Start> {
         }
         Err(_) => find_fault_by_id(&audit, &faults, row)?,
     };
-    Ok(Start::lab(audit.with_fault(&audit.scenario, fault), audit.seed, scenario_name))
+    Ok(StartScreen::lab(audit.with_fault(&audit.scenario, fault), audit.seed, scenario_name))
 }
 
 fn find_fault_by_id(audit: &Audit, faults: &[Fault], wanted: &str) -> Result<Fault> {
@@ -193,8 +194,8 @@ fn find_fault_by_id(audit: &Audit, faults: &[Fault], wanted: &str) -> Result<Fau
 /// inject.
 fn prepare(args: &Args) -> Result<PreparedAudit> {
     let resolved = resolve_run_argument::resolve(&args.what, args.seed)?;
-    let seed = resolved.seed.unwrap_or(resolve_run_argument::SEED);
-    let source = resolved.source.set(&args.set)?;
+    let seed = resolved.seed.unwrap_or(run_source::SEED);
+    let source = resolve_run_argument::apply_settings(resolved.source, &args.set)?;
     super::run::print_warnings(&args.what, &args.set, &source);
     let RunSource::Scenario(scenario_name, file) = source else {
         return Err(CliError::from("expected a service graph, found a replay".to_owned()));

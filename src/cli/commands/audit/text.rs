@@ -13,20 +13,23 @@
 
 use std::cmp::Reverse;
 
+use faultlab_analysis::experiments::audit::{Audit, FaultKind, FaultResult, Verdict};
+use faultlab_lab::scenario::slo::Objectives;
+use faultlab_lab::service_levels::{
+    GroupServiceLevel, Indicator, ObjectiveResult, Recovery, Stats,
+};
+use faultlab_lab::text::service_levels::{describe_objective, percent, recovery};
+use faultlab_protocols::oracles::finding::{format_exact, format_over_bound, format_rounded};
+use faultlab_sim::{Rate, Span};
+use faultlab_support::english;
 use itertools::Itertools;
 use unicode_width::UnicodeWidthStr;
 
 use super::{fault_id, findings_text, service_name};
 use crate::cli::output::control_characters::single_line;
 use crate::cli::output::table::{Align, Table};
-use crate::cli::output::text_layout::{WIDTH, padded, paragraph, wrap_hanging};
-use crate::english;
-use crate::experiments::audit::{Audit, FaultKind, FaultResult, Verdict};
-use crate::lab::scenario::slo::Objectives;
-use crate::lab::service_levels::{GroupServiceLevel, Indicator, ObjectiveResult, Recovery, Stats};
-use crate::lab::text::service_levels::{describe_objective, percent, recovery};
-use crate::oracles::finding::{format_exact, format_over_bound, format_rounded};
-use crate::sim::{Rate, Span};
+use crate::cli::output::text_layout::{WIDTH, paragraph, wrap_hanging};
+use crate::tui::widgets::styled_row::padded;
 
 /// Maximum number of request types and traffic sources to name in one row of the audit table.
 const GROUPS_MAX: usize = 6;

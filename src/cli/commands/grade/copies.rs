@@ -5,10 +5,10 @@
 //! A larger edit to a copy still shows, unless the copy is opened and saved again: the edited file
 //! keeps the digest and the position of the original's recording.
 
-use crate::lab::homework::simulated_part;
-use crate::lab::{Replay, RunCommand, Scenario};
-use crate::sim::{Instant, Span};
-use crate::talks::homework_grading;
+use faultlab_course::talks::homework_grading;
+use faultlab_lab::homework::simulated_part;
+use faultlab_lab::{Replay, RunCommand, Scenario};
+use faultlab_sim::{Instant, Span};
 
 /// In a copy, every action is at most this far from the original's.
 const TOLERANCE: Span = Span::millis(1);

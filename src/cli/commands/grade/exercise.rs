@@ -4,17 +4,17 @@
 //! A student can edit what their run records. So a recorded exercise counts only if every run that
 //! records one agrees, and if it is not a built-in task with other rules.
 
+use faultlab_course::talks::exercises::Exercise;
+use faultlab_course::talks::homework_grading::{GradedRun, mark};
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::parse::translate_ron_errors::one_of;
+use faultlab_lab::replay::ReplayError;
+use faultlab_lab::{Homework, Replay};
+use faultlab_support::english;
 use itertools::Itertools;
 
 use crate::cli::Result;
 use crate::cli::commands::present::{self, NamedTalk};
-use crate::english;
-use crate::lab::parse::name_lookup;
-use crate::lab::parse::translate_ron_errors::one_of;
-use crate::lab::replay::ReplayError;
-use crate::lab::{Homework, Replay};
-use crate::talks::exercises::Exercise;
-use crate::talks::homework_grading::{GradedRun, mark};
 
 /// What is known about the exercise that the teacher has set.
 pub(super) enum Assignment {

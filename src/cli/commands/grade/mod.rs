@@ -15,16 +15,16 @@ use std::process::ExitCode;
 
 use copies::{Likeness, Run};
 use exercise::{Assignment, Graded};
+use faultlab_course::talks::homework_grading::GradedRun;
+use faultlab_lab::Replay;
+use faultlab_lab::replay::ReplayError;
+use faultlab_protocols::oracles::display_names;
+use faultlab_support::english;
 use output::strip_control_chars;
 
 use crate::cli::homework_import::{self, Submission, Work};
 use crate::cli::output::progress_line::set_task;
 use crate::cli::{Result, exit_code, print, print_error};
-use crate::english;
-use crate::lab::Replay;
-use crate::lab::replay::ReplayError;
-use crate::oracles::display_names;
-use crate::talks::homework_grading::GradedRun;
 
 /// The arguments of `grade`.
 #[derive(Debug, clap::Args)]

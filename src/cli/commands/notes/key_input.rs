@@ -10,13 +10,12 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
+use faultlab_course::talks::{Votes, audience_votes};
 use itertools::Itertools;
 
 use super::speaker_notes::Notes;
 use crate::cli::{Result, talk_state};
-use crate::talks::{Votes, audience_votes};
-use crate::tui::input::command::Command;
-use crate::tui::input::command::TalkAction;
+use crate::tui::input::command::{Command, TalkAction};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::input::paste_detection::InputItem;
 use crate::tui::input::{Code, Event, Key, Modifiers};

@@ -11,11 +11,12 @@
 //! - `THEN` before the slide plays, or `SHOWN` after: its headline and caption;
 //! - `NEXT`: what the next key press shows.
 
+use faultlab_course::talks::audience_votes::answer_letter;
+use faultlab_course::talks::{Phase, Question, SavedTalk, Slide, Talk, TalkPosition, Votes};
+use faultlab_sim::Span;
+
 use crate::cli::commands::present::{self, minutes};
 use crate::cli::{Result, talk_state};
-use crate::sim::Span;
-use crate::talks::audience_votes::answer_letter;
-use crate::talks::{Phase, Question, SavedTalk, Slide, Talk, TalkPosition, Votes};
 use crate::tui::widgets::paragraphs::wrapped;
 
 /// Width of the margin that holds labels such as `NEXT`.

@@ -3,6 +3,9 @@
 //! Unless `--no-explain` is set, it includes the *cause chains*, which lead from faults to
 //! failures, and the *remedies*, which prevent those failures. Both are found by reruns.
 
+use faultlab_lab::incidents::Incident;
+use faultlab_lab::{Names, ReplayDivergence};
+use faultlab_sim::collections::SmallMap;
 use serde::Serialize;
 
 use super::{Args, find_protective_defaults};
@@ -13,9 +16,6 @@ use crate::cli::output::service_metrics::service_levels_json::Levels;
 use crate::cli::protective_defaults::ProtectiveDefault;
 use crate::cli::report::Source;
 use crate::cli::{Result, explain_run, print_json_line};
-use crate::incidents::Incident;
-use crate::lab::{Names, ReplayDivergence};
-use crate::sim::collections::SmallMap;
 
 /// Explains the run, and prints it as a [`ClusterJson`] or a [`ServiceGraphJson`].
 pub(super) fn print_json(

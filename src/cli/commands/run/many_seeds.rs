@@ -3,16 +3,16 @@
 use std::fmt::Write;
 use std::process::ExitCode;
 
+use faultlab_lab::scenario::expectations::Spellings;
+use faultlab_lab::{RunSource, ScenarioFile};
+use faultlab_sim::{Instant, Span};
+
 use super::{Args, read_written_expectations};
 use crate::cli::output::multi_seed_summary::Summary;
 use crate::cli::report::CheckedWhatIf;
-use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
     CliError, Result, exit_code, print, print_json_line, run_seeds, run_within_event_limit,
 };
-use crate::lab::ScenarioFile;
-use crate::lab::scenario::expectations::Spellings;
-use crate::sim::{Instant, Span};
 
 /// Runs the scenario with `count` consecutive seeds starting at `first`, and prints how often each
 /// SLO and expectation was met. The `inapplicable` what-ifs have no run, so no seed meets them.

@@ -19,20 +19,22 @@ use std::process::ExitCode;
 use self::json::print_json;
 use self::many_seeds::run_with_seeds;
 pub(super) use self::simulation::{FinishedRun, run_to_end};
+use faultlab_lab::incidents::Incident;
+use faultlab_lab::run_source::SEED;
+use faultlab_lab::scenario::Expectation;
+use faultlab_lab::scenario::expectations::Spellings;
+use faultlab_lab::scenario::ineffective_settings::warnings;
+use faultlab_lab::service_levels::ObjectiveResult;
+use faultlab_lab::{RunSource, Session, read_scenario};
+use faultlab_sim::Instant;
+
 use self::text::{print_incident, print_report};
 use crate::cli::output::trace_json;
 use crate::cli::protect_files::{Output, require_distinct};
 use crate::cli::protective_defaults::{self, ProtectiveDefault};
 use crate::cli::report::{CheckedWhatIf, Source};
-use crate::cli::resolve_run_argument::{Resolved, RunSource, SEED};
-use crate::cli::{Result, exit_code, idle_lines, print_error, resolve_run_argument};
-use crate::incidents::Incident;
-use crate::lab::scenario::Expectation;
-use crate::lab::scenario::expectations::Spellings;
-use crate::lab::scenario::ineffective_settings::warnings;
-use crate::lab::service_levels::ObjectiveResult;
-use crate::lab::{Session, read_scenario};
-use crate::sim::Instant;
+use crate::cli::resolve_run_argument::{self, Resolved, apply_settings};
+use crate::cli::{Result, exit_code, idle_lines, print_error};
 
 /// The largest value of `--seeds`.
 const SEEDS_MAX: u64 = 10_000;
@@ -127,7 +129,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     require_distinct(Some(&args.what), trace.into_iter().chain(history))?;
 
     let Resolved { source, incident, seed } = resolve_run_argument::resolve(&args.what, args.seed)?;
-    let mut run_source = source.set(&args.set)?;
+    let mut run_source = apply_settings(source, &args.set)?;
     let inapplicable = if args.set.is_empty() {
         Vec::new()
     } else {

@@ -1,13 +1,16 @@
 //! Simulates a scenario, or plays a replay, before anything is reported about it.
 
+use faultlab_lab::replay::REPLAY_STEPS_MAX;
+use faultlab_lab::run_source::SEED;
+use faultlab_lab::{
+    Reopened, Replay, ReplayDivergence, RunSource, ScenarioFile, Seek, Session, WhatIf,
+};
+use faultlab_sim::Instant;
+
 use crate::cli::count_events::{EVENTS_PER_BATCH, PlannedRun};
 use crate::cli::output::progress_line::set_task;
-use crate::cli::resolve_run_argument::{RunSource, SEED};
 use crate::cli::run_within_event_limit::{require_file_within_limit, require_replay_within_limit};
 use crate::cli::{CliError, Result, print_error};
-use crate::lab::replay::REPLAY_STEPS_MAX;
-use crate::lab::{Reopened, Replay, ReplayDivergence, ScenarioFile, Seek, Session, WhatIf};
-use crate::sim::Instant;
 
 /// A completed run, with the `what_if` expectations from its file.
 pub(crate) struct FinishedRun {

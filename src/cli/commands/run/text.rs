@@ -6,6 +6,10 @@
 use std::fmt::Write;
 use std::io::{self, IsTerminal};
 
+use faultlab_lab::incidents::{self, Incident};
+use faultlab_lab::scenario::overrides;
+use faultlab_lab::text::service_levels;
+use faultlab_lab::{Replay, Session};
 use itertools::Itertools;
 
 use super::{
@@ -15,10 +19,6 @@ use crate::cli::output::incident_report;
 use crate::cli::output::service_metrics::Internals;
 use crate::cli::report::{Report, Source};
 use crate::cli::{Result, defences, explain_run, print};
-use crate::incidents::{self, Incident};
-use crate::lab::scenario::overrides;
-use crate::lab::text::service_levels;
-use crate::lab::{Replay, Session};
 
 /// The longest replay token that is printed to a terminal without `--share`.
 const TOKEN_CHARS_MAX: usize = 200;

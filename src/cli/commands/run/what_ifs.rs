@@ -3,9 +3,9 @@
 //! A what-if changes the scenario as `--set` has left it. `--until` does not apply, because the
 //! expectation is about the whole rerun.
 
+use faultlab_lab::{RunSource, WhatIf};
+
 use crate::cli::report::CheckedWhatIf;
-use crate::cli::resolve_run_argument::RunSource;
-use crate::lab::WhatIf;
 
 /// Applies each what-if to the source's scenario, which `--set` has changed. Removes and returns
 /// those that no longer apply, as not judged.

@@ -14,15 +14,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 
+use faultlab_protocols::protocols::mesh::ServiceGraph;
+use faultlab_sim::collections::SmallMap;
+use faultlab_sim::{
+    Address, CallEvent, CallFailure, EventKind, Instant, MessageClass, Record, Span,
+};
+use faultlab_support::english;
 use serde::{Serialize, Serializer};
 
 use super::round_to_tenths;
 use crate::cli::output::text_layout::table;
 use crate::cli::output::trace_json::failure_id;
-use crate::english;
-use crate::lab::scenario::ServiceGraph;
-use crate::sim::collections::SmallMap;
-use crate::sim::{Address, CallEvent, CallFailure, EventKind, Instant, MessageClass, Record, Span};
 
 /// Length of the sliding window over which the peak rate is measured, unless the run is shorter.
 const WINDOW: Span = Span::secs(10);

@@ -15,15 +15,17 @@
 
 use std::fmt::Write;
 
+use faultlab_lab::scenario::slo::RequestGroup;
+use faultlab_lab::service_levels::{GroupServiceLevel, Recovery, ServiceLevels, Stats};
+use faultlab_lab::text::service_levels::recovery;
+use faultlab_lab::text::typography::LEVELS;
+use faultlab_protocols::oracles::finding::{format_exact, format_rounded};
+use faultlab_sim::{Instant, Rate, Span};
 use unicode_width::UnicodeWidthStr;
 
 use super::service_level_tables::{label, rows};
-use crate::cli::output::text_layout::{padded, wrap_hanging};
-use crate::lab::service_levels::{GroupServiceLevel, Recovery, RequestGroup, ServiceLevels, Stats};
-use crate::lab::text::service_levels::recovery;
-use crate::lab::text::typography::LEVELS;
-use crate::oracles::finding::{format_exact, format_rounded};
-use crate::sim::{Instant, Rate, Span};
+use crate::cli::output::text_layout::wrap_hanging;
+use crate::tui::widgets::styled_row::padded;
 
 const COLUMNS_MAX: u64 = 45;
 const COLUMNS_PER_TICK: usize = 10;

@@ -17,11 +17,10 @@ use std::fmt::{self, Display};
 use std::ops::ControlFlow;
 
 use call_statistics::Traffic;
+use faultlab_lab::Session;
+use faultlab_sim::TraceLevel;
 use queues_and_scaling::Operations;
 use serde::Serialize;
-
-use crate::lab::Session;
-use crate::sim::TraceLevel;
 
 /// Statistics on calls, message queues, restarts and autoscaling in a service graph. Empty for
 /// other scenarios.

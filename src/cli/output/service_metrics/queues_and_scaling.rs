@@ -13,19 +13,18 @@
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
+use faultlab_lab::service_levels::percentile;
+use faultlab_protocols::oracles::finding::format_rounded;
+use faultlab_protocols::protocols::mesh::{ResolvedService, ServiceGraph};
+use faultlab_sim::collections::SmallMap;
+use faultlab_sim::{
+    Address, CallEvent, EventKind, InstanceEvent, Instant, ProtocolEvent, Record, Span,
+};
+use faultlab_support::english;
 use itertools::Itertools;
 use serde::Serialize;
 
 use crate::cli::output::text_layout::definitions;
-use crate::english;
-use crate::lab::scenario::ServiceGraph;
-use crate::lab::service_levels::percentile;
-use crate::oracles::finding::format_rounded;
-use crate::protocols::mesh::ResolvedService;
-use crate::sim::collections::SmallMap;
-use crate::sim::{
-    Address, CallEvent, EventKind, InstanceEvent, Instant, ProtocolEvent, Record, Span,
-};
 
 /// Maximum number of scaling events per service that the text report lists.
 const SCALINGS_MAX: usize = 8;

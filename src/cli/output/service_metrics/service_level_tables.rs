@@ -12,16 +12,17 @@
 //!
 //! An *objective* (SLO) is a target that the scenario sets for a figure.
 
+use faultlab_lab::scenario::slo::RequestGroup;
+use faultlab_lab::service_levels::{
+    GroupServiceLevel, Indicator, ObjectiveResult, ServiceLevels, Stats, Status,
+};
+use faultlab_lab::text::service_levels::{measured, percent, target};
+use faultlab_protocols::oracles::finding::format_rounded;
+use faultlab_support::english;
 use itertools::Itertools;
 
 use crate::cli::output::control_characters::single_line;
 use crate::cli::output::text_layout::{paragraph, table};
-use crate::english;
-use crate::lab::service_levels::{
-    GroupServiceLevel, Indicator, ObjectiveResult, RequestGroup, ServiceLevels, Stats, Status,
-};
-use crate::lab::text::service_levels::{measured, percent, target};
-use crate::oracles::finding::format_rounded;
 
 /// Width of one number in the table, such as `99.97%` or `250 ms`.
 const FIGURE_WIDTH: usize = 7;

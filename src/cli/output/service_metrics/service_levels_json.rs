@@ -3,16 +3,16 @@
 //! A *service level* is the success rate and latency of a group of requests: all of them, one
 //! request type (a `Kind`) or one traffic source. An *objective* (SLO) is a target for it.
 
+use faultlab_lab::scenario::slo::{RequestGroup, Slo};
+use faultlab_lab::service_levels::{
+    GroupServiceLevel, ObjectiveResult, Recovery, ServiceLevels, Stats, Status, Value,
+};
+use faultlab_protocols::protocols::mesh::Kind;
+use faultlab_sim::{Instant, Span};
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use super::round_to_tenths;
-use crate::lab::scenario::slo::Slo;
-use crate::lab::service_levels::{
-    GroupServiceLevel, ObjectiveResult, Recovery, RequestGroup, ServiceLevels, Stats, Status, Value,
-};
-use crate::protocols::mesh::Kind;
-use crate::sim::{Instant, Span};
 
 /// Maximum number of points in a time series. Each point covers a whole number of seconds.
 const POINTS_MAX: u64 = 300;

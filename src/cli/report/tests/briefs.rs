@@ -1,7 +1,7 @@
 //! Checks the form of a short explanation, and that it uses no other protocol's terms.
 
-use crate::causes::tests::{Trace, Verdicts};
-use crate::causes::{Brief, Chain};
+use faultlab_analysis::causes::testing::{Trace, Verdicts};
+use faultlab_analysis::causes::{Brief, Chain};
 
 /// Terms, each with the protocols that have it.
 const TERMS: [(&str, &[&str]); 14] = [
@@ -55,7 +55,12 @@ pub(super) fn check(verdicts: &mut Verdicts, trace: &Trace, chain: &Chain, brief
         example,
     );
     verdicts.judge("stages are in order", brief.lines.is_sorted_by_key(|it| it.stage), example);
-    let full = chain.steps().iter().map(crate::causes::Step::line).collect::<Vec<_>>().join(" ");
+    let full = chain
+        .steps()
+        .iter()
+        .map(faultlab_analysis::causes::Step::line)
+        .collect::<Vec<_>>()
+        .join(" ");
     let (text, protocol) = (format!("{short} {full}"), trace.scenario.protocol.entry().name);
     for (term, owners) in TERMS {
         let is_used = words(&text).any(|word| word == term || word.strip_suffix('s') == Some(term));

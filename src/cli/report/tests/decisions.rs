@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::causes::tests::{Trace, Verdicts};
-use crate::protocols::message_facts::{MessageFacts, Tally};
-use crate::sim::MessageSummary;
-use crate::sim::{
-    Address, Awaited, Decision, DecisionKind as D, EventKind, ProtocolEvent as E, Record, Refusal,
-    Role,
+use faultlab_analysis::causes::testing::{Trace, Verdicts};
+use faultlab_protocols::protocols::message_facts::{MessageFacts, Tally};
+use faultlab_sim::{
+    Address, Awaited, Decision, DecisionKind as D, EventKind, MessageSummary, ProtocolEvent as E,
+    Record, Refusal, Role,
 };
 
 /// Maximum number of decisions of one kind that are checked in one run.
@@ -101,7 +100,7 @@ fn holds(
 pub(super) fn check(verdicts: &mut Verdicts, trace: &Trace) {
     // A Byzantine node runs twice under one address, and corruption changes what a node believes.
     let is_tampered = trace.applied().any(|(.., it)| {
-        use crate::sim::FaultPrimitive::{Corrupt, Lie};
+        use faultlab_sim::FaultPrimitive::{Corrupt, Lie};
         matches!(it, Lie { .. } | Corrupt { .. })
     });
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();

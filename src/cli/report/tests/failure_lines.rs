@@ -2,7 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::causes::tests::{RawRequest, Trace, Verdicts, nodes_in};
+use faultlab_analysis::causes::testing::{RawRequest, Trace, Verdicts, nodes_in};
+use faultlab_lab::assessment::Grade;
+use faultlab_lab::{Fault, Names, Session};
+use faultlab_protocols::faults::{FaultSpec, Target};
+use faultlab_protocols::oracles::{Signal, Subject};
+use faultlab_sim::{
+    Address, CallId, EventId, FaultId, NodeSelector, Op, Outcome, ProtocolEvent, Role, Slot,
+};
+
 use crate::cli::explain_run::ExplainedChain;
 use crate::cli::report::collect_run_data::Measurements;
 use crate::cli::report::count_impact::{Impact, ImpactUnit};
@@ -10,12 +18,6 @@ use crate::cli::report::describe_faults::InjectedFault;
 use crate::cli::report::group_violations::{ViolationGroup, incidents};
 use crate::cli::report::incident_section::ReportContext;
 use crate::cli::report::summary_line::ExpectationCounts;
-use crate::faults::{FaultSpec, Target};
-use crate::lab::assessment::Grade;
-use crate::lab::{Fault, Names, Session};
-use crate::oracles::{Signal, Subject};
-use crate::sim::{Address, EventId, FaultId, NodeSelector, Op, Outcome};
-use crate::sim::{CallId, ProtocolEvent, Role, Slot};
 
 type Test<'a> = &'a dyn Fn(&RawRequest) -> bool;
 
@@ -46,8 +48,8 @@ fn is_lost(trace: &Trace, write: &RawRequest) -> bool {
             it.subject == Subject::Call(write.id.0, write.id.1) && it.violates_guarantee()
         })
     };
-    let shows_it_missing = |record: &crate::sim::Record| {
-        let crate::sim::EventKind::Missing(missing) = &record.what else { return false };
+    let shows_it_missing = |record: &faultlab_sim::Record| {
+        let faultlab_sim::EventKind::Missing(missing) = &record.what else { return false };
         let mut of_key = missing.iter().filter(|it| it.key == write.op.key());
         record.id > acknowledged
             && of_key.any(|it| it.remaining.iter().all(|value| Some(*value) != write.value()))
@@ -232,8 +234,8 @@ fn the_summary_counts_every_failed_request() {
     let text = r#"Scenario(title: "t", protocol: TwoPhaseCommit(), nodes: 4, until: "5s",
         workload: Register(rate_per_second: 50, keys: 20),
         faults: [(id: "f", at: "2s", fault: CrashRecovery(node: "n4", down: "2s"))])"#;
-    let mut session = Session::new(crate::lab::read_scenario("t", text).expect("it is valid"), 1);
-    session.advance_to(crate::sim::Instant(5_000_000), u64::MAX);
+    let mut session = Session::new(faultlab_lab::read_scenario("t", text).expect("it is valid"), 1);
+    session.advance_to(faultlab_sim::Instant(5_000_000), u64::MAX);
     let trace = Trace::of(&session);
     let failed =
         trace.client_requests().filter(|request| request.is_unanswered() || request.is_rejected());

@@ -6,12 +6,13 @@ mod decisions;
 mod failure_lines;
 mod schedules;
 
-use crate::causes::tests::{Trace, Verdicts};
-use crate::causes::{CauseAnalysis, episodes};
+use faultlab_analysis::causes::testing::{Trace, Verdicts};
+use faultlab_analysis::causes::{CauseAnalysis, episodes};
+use faultlab_lab::Session;
+use faultlab_protocols::oracles::Severity;
+use faultlab_support::share;
+
 use crate::cli::explain_run::ExplainedChain;
-use crate::lab::Session;
-use crate::oracles::Severity;
-use crate::share::share;
 use crate::tui::app::tests::{all_variants, play_keys};
 
 /// Maximum number of failures of one run that are explained.
@@ -24,7 +25,7 @@ fn check(verdicts: &mut Verdicts, name: &str, session: &Session) {
     decisions::check(verdicts, &trace);
     let mut failures = episodes(session);
     failures.retain(|episode| episode.finding.grade != Severity::Deviation);
-    let explain = |episode: &crate::causes::Episode| {
+    let explain = |episode: &faultlab_analysis::causes::Episode| {
         let mut analysis = CauseAnalysis::of_episode(session, &episode.finding, &episode.also);
         let (chain, reruns) = (analysis.finish(), analysis.reruns());
         verdicts.check_lines(&trace, &analysis);

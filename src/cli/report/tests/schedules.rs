@@ -1,10 +1,11 @@
 //! Seeded random schedules of faults, for every protocol and for service graphs.
 
-use crate::faults::random_schedule::{FaultMix, STORMY, storm};
-use crate::lab::scenario::builtin;
-use crate::lab::{RunCommand, Session, read_scenario};
-use crate::sim::rng::mix;
-use crate::sim::{Address, Instant, Span};
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{RunCommand, Session, read_scenario};
+use faultlab_protocols::faults::random_schedule::{FaultMix, STORMY, storm};
+use faultlab_sim::rng::mix;
+use faultlab_sim::{Address, Instant, Span};
+
 use crate::tui::app::tests::SCENARIOS;
 
 /// Small service graphs that use every mechanism for which there is a sentence.

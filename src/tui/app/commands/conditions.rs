@@ -4,8 +4,9 @@
 //! message to show. The tables in `lab` and `screens` list them for each command, and the first
 //! that fails is reported.
 
+use faultlab_sim::kernel::director::Waiting;
+
 use super::Text;
-use crate::sim::kernel::director::Waiting;
 use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::lab::{Lab, NO_TOUR};

@@ -3,21 +3,22 @@
 //! The tables in `lab` and `screens` name these functions as the effects of their commands. An
 //! effect that takes a `Lab` changes only the open run, and may return a message for the user.
 
-use crate::lab::Replay;
-use crate::lessons::glossary;
+use faultlab_assets::THEMES;
+use faultlab_course::lessons::glossary;
+use faultlab_lab::Replay;
+
 use crate::tui::app::controllers::{
     navigate_talk, open_home_selection, palette_keys, prompt_keys, what_if,
 };
-use crate::tui::app::state::{OpenScreen, Overlay, State};
+use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::command::Command;
 use crate::tui::input::fault_keys;
 use crate::tui::lab::Lab;
 use crate::tui::lab::playback_speed::PlaybackSpeed;
 use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::overlays::protocol_menu::ProtocolMenu;
-use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::startup_options::Shared;
-use crate::tui::widgets::theme::THEMES;
+use crate::tui::screen_context::{OpenScreen, builtin_content};
 
 /// Changes the open run, and shows the message that `change` returns.
 pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<String>) {

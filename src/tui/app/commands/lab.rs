@@ -12,6 +12,9 @@
 //! - `does`, `does_with_command`, `changes_run` or `tries_on_run`: its effect, on the whole state
 //!   or on the open run. The last may return a message for the user.
 
+use faultlab_lab::Seek;
+use faultlab_lab::what_if::dial::Direction;
+
 use super::conditions::{
     answered, can_begin_lab_experiment, can_go_to_end, can_go_to_start, can_slow_down,
     can_speed_up, expects_no_start_key, has_begun, has_branches, has_dial, has_fault, has_findings,
@@ -20,20 +23,17 @@ use super::conditions::{
     may_skip_ahead, may_step, may_stop_clock, outside_exercise, outside_home, unlocked,
 };
 use super::{Definition, Keys, Text, define, effects};
-use crate::lab::Seek;
-use crate::lab::what_if::dial::Direction;
 use crate::tui::app::arrow_keys::move_selection;
 use crate::tui::app::controllers::{
     common_keys, manual, open_explanation, open_full_screen_pages as boards, try_fix, what_if,
 };
 use crate::tui::app::scrolling::scroll_run;
 use crate::tui::app::state::Overlay;
-use crate::tui::input::command::Arrow;
 use crate::tui::input::command::Group::{Faults, Looking, Time};
 use crate::tui::input::command::Scope::{
-    Course, Debrief, Design, Lab, Manual, OnCall, Table, Taxonomy,
+    self, Course, Debrief, Design, Lab, Manual, OnCall, Table, Taxonomy,
 };
-use crate::tui::input::command::{Command, EVERY_SCREEN, Scope};
+use crate::tui::input::command::{Arrow, Command, EVERY_SCREEN};
 use crate::tui::lab;
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::overview::Picture;

@@ -314,7 +314,7 @@ mod tests {
 
     #[test]
     fn every_fault_class_has_a_command_named_after_it() {
-        for class in crate::faults::FAULTS {
+        for class in faultlab_protocols::faults::FAULTS {
             let name = Command::Class(class.digit).definition().name;
             assert!(name.contains(class.title()), "{}", class.name);
         }

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_course::lessons::tutor::Score;
+use faultlab_course::lessons::{Input, LessonProgress, Tutor, find};
+use faultlab_course::oncall::course::{classes_taught, exam_case};
+use faultlab_lessons::{COURSE, EXAM, LESSONS};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lessons::tutor::Score;
-use crate::lessons::{COURSE, EXAM, Input, LESSONS, LessonProgress, Tutor, find};
-use crate::oncall::course::{classes_taught, exam_case};
 use crate::tui::course::LessonScreen;
 use crate::tui::design::Designer;
 use crate::tui::input::Code;
@@ -15,10 +16,11 @@ use crate::tui::lab::Lab;
 use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::oncall::OnCall;
 use crate::tui::results::ExamResult;
-use crate::tui::{Options, Start, State, app};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::{State, app};
 
 pub(super) fn begin(name: &str) -> State {
-    State::new(Start::Lesson(name.into()), Options::default())
+    State::new(StartScreen::Lesson(name.into()), StartupOptions::default())
 }
 
 pub(super) fn guide(state: &State) -> &ExerciseController {
@@ -78,7 +80,7 @@ fn an_exam_that_is_opened_again_leaves_no_old_case_behind() {
     while state.screen().is_none() {
         app::input(&mut state, Code::Enter);
     }
-    state.open(Start::Lesson(EXAM.into()));
+    state.open(StartScreen::Lesson(EXAM.into()));
     assert!(state.app.top().is_none());
 }
 

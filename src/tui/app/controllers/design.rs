@@ -1,7 +1,8 @@
 //! Opens the design challenges, in which the learner designs a system to meet a *brief*.
 
-use crate::design::records::PROGRESS_NAME;
-use crate::design::{self, Brief};
+use faultlab_course::design::records::PROGRESS_NAME;
+use faultlab_course::design::{self, Brief};
+
 use crate::tui::app::state::State;
 use crate::tui::design::Designer;
 

@@ -7,6 +7,14 @@
 
 use std::sync::Arc;
 
+use faultlab_course::design;
+use faultlab_course::lessons::course::Lesson;
+use faultlab_course::lessons::course::player::Player;
+use faultlab_course::lessons::setback::Setback;
+use faultlab_course::lessons::{
+    self, Exercise, Input, LessonFile, LessonProgress, Practice, Tutor,
+};
+use faultlab_lab::Session;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -14,15 +22,11 @@ use super::{
     exam, load_user_lessons, on_call, open_explanation, run_spaced_review, shown_exercise,
     shown_exercise_mut,
 };
-use crate::lab::Session;
-use crate::lessons::course::Lesson;
-use crate::lessons::course::player::Player;
-use crate::lessons::setback::Setback;
-use crate::lessons::{Exercise, Input, LessonFile, LessonProgress, Practice, Tutor};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::background::Background;
 use crate::tui::course::LessonScreen;
-use crate::tui::exercise::GlossaryOverlay;
+use crate::tui::exercise::{self, GlossaryOverlay};
+use crate::tui::home;
 use crate::tui::input::command::{Command, Scope, UP_DOWN};
 use crate::tui::input::{Code, Key};
 use crate::tui::lab::Lab;
@@ -31,17 +35,14 @@ use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::screen_context::builtin_content;
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::scroll;
-use crate::tui::widgets::scroll::PAGE_ROWS;
-use crate::tui::{exercise, home};
-use crate::{design, lessons};
+use crate::tui::widgets::scroll::{self, PAGE_ROWS};
 
 const STOPPED: &str = "Stopped. Your place in the lesson is saved.";
 
 /// Opens a lesson at its saved position, or shows why it cannot be opened. An exam that has been
 /// taken opens at its result.
 pub fn open(state: &mut State, name: &str) {
-    if name == lessons::EXAM {
+    if name == faultlab_lessons::EXAM {
         let has_result = exam::show_saved_result(state);
         if has_result {
             return;
@@ -87,7 +88,7 @@ fn resume_lesson(state: &mut State, name: &str, lesson: Arc<Lesson>, file_error:
 
 fn resume_exercise(state: &mut State, name: &str, lesson: Exercise, file_error: Option<String>) {
     let mut progress = state.progress(name);
-    if name == lessons::EXAM {
+    if name == faultlab_lessons::EXAM {
         progress.add_salt(exam::random_salt(state));
     }
     let Some((tutor, session)) = resume_tutor(state, lesson, progress.clone()) else {

@@ -1,13 +1,16 @@
 //! Reads the pages that end the exam and a review.
 
+use faultlab_course::lessons::format::Choice;
+use faultlab_course::lessons::{LessonProgress, Progress};
+use faultlab_course::oncall::case::dealer::Dealer;
+use faultlab_lessons::{EXAM, LESSONS};
+
 use super::course_tests::{guide, screen_of};
 use super::learner::{SAVED, TODAY, assert_shows, press, saved, screen, start};
-use crate::lessons::format::Choice;
-use crate::lessons::{EXAM, LESSONS, LessonProgress, Progress};
-use crate::oncall::case::dealer::Dealer;
+use crate::tui::State;
 use crate::tui::oncall::OnCall;
 use crate::tui::results::ExamResult;
-use crate::tui::{Start, State};
+use crate::tui::screen_context::startup_options::StartScreen;
 
 /// A decision that was answered wrongly.
 struct Miss {
@@ -21,7 +24,7 @@ struct Miss {
 /// Opens the exam with a fixed salt, which is otherwise random.
 fn begin_exam() -> State {
     SAVED.with_borrow_mut(|saved| saved.lessons.entry(EXAM.to_owned()).or_default().add_salt(7));
-    start(Start::Lesson(EXAM.into()))
+    start(StartScreen::Lesson(EXAM.into()))
 }
 
 fn diagnose(state: &mut State, knows: bool) {
@@ -103,14 +106,14 @@ fn the_result_of_a_passed_exam_stays_and_leads_to_practice() {
         assert_shows(&mut state, words);
     }
     assert_shows(&mut state, "not passed 14 of its lessons");
-    state = start(Start::Home);
+    state = start(StartScreen::Home);
     assert_shows(&mut state, "complete: the exam is passed");
     press(&mut state, "↓⏎⏎");
     assert_eq!(screen(&mut state), page);
 
     // An attempt that is only begun does not replace it.
     press(&mut state, "r⏎");
-    state = start(Start::Lesson(EXAM.into()));
+    state = start(StartScreen::Lesson(EXAM.into()));
     assert_shows(&mut state, "9 of 11 design");
     press(&mut state, "→");
     for words in ["case 1", "NODES", "✗ You said"] {
@@ -127,7 +130,7 @@ fn each_missed_decision_returns_with_its_own_picture_in_both_attempts() {
     for attempt in 1..=2 {
         let missed = sit(&mut state, 0, usize::MAX);
         assert_eq!((missed.len(), saved(EXAM).finished), (11, attempt));
-        state = start(Start::Lesson(EXAM.into()));
+        state = start(StartScreen::Lesson(EXAM.into()));
         assert_shows(&mut state, "Not passed");
         for miss in missed {
             press(&mut state, "⏎");
@@ -179,7 +182,7 @@ fn the_exam_opens_with_the_progress_of_every_release() {
     ] {
         SAVED.set(Progress::read(text).expect("it is valid"));
         let before = saved(EXAM);
-        let mut state = start(Start::Lesson(EXAM.into()));
+        let mut state = start(StartScreen::Lesson(EXAM.into()));
         assert_shows(&mut state, "Final exam");
         assert_eq!(saved(EXAM), before);
     }
@@ -195,7 +198,7 @@ fn a_review_ends_with_its_score_and_the_first_day_that_has_another() {
         (1, "1 of 2 correct", "In 1 day, on 6 January 2027", 1),
         (2, "2 of 2 correct", "In 2 days, on 8 January 2027", 2),
     ] {
-        let mut state = start(Start::Review);
+        let mut state = start(StartScreen::Review);
         for index in 0..2 {
             let question = guide(&state).tutor().current_step().question().expect("a question");
             let choice =
@@ -205,8 +208,8 @@ fn a_review_ends_with_its_score_and_the_first_day_that_has_another() {
         assert_shows(&mut state, score);
         assert_shows(&mut state, next);
         TODAY.set(TODAY.get() + days - 1);
-        assert!(start(Start::Review).lab.is_none());
+        assert!(start(StartScreen::Review).lab.is_none());
         TODAY.set(TODAY.get() + 1);
-        assert!(start(Start::Review).lab.is_some());
+        assert!(start(StartScreen::Review).lab.is_some());
     }
 }

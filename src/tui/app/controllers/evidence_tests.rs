@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_course::lessons::{Input, LessonProgress, Tutor, find};
+use faultlab_lessons::EXAM;
+
 use super::course_tests::{begin, screen_of};
-use crate::lessons::{EXAM, Input, LessonProgress, Tutor, find};
 use crate::tui::lab::Lab;
 use crate::tui::lab::exercise_controller::ExerciseController;
 

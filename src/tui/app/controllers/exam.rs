@@ -6,9 +6,10 @@
 
 use std::hash::{BuildHasher, RandomState};
 
+use faultlab_course::oncall::course::{exam_case, guided_case};
+use faultlab_lessons::{EXAM, GUIDED_CASE, LESSONS};
+
 use super::{drive_lesson, shown_exercise};
-use crate::lessons::{EXAM, GUIDED_CASE, LESSONS};
-use crate::oncall::course::{exam_case, guided_case};
 use crate::tui::app::state::State;
 use crate::tui::oncall::OnCall;
 use crate::tui::results::ExamResult;

@@ -3,9 +3,10 @@
 //! The moment is either the time of the selected sentence, or the *turning point*: the time at
 //! which the failure's probability rose most steeply.
 
+use faultlab_lab::Seek;
+use faultlab_sim::Instant;
+
 use super::open_explanation::is_open;
-use crate::lab::Seek;
-use crate::sim::Instant;
 use crate::tui::app::state::State;
 use crate::tui::input::command::Command;
 use crate::tui::lab::explained::Jump;

@@ -5,15 +5,16 @@
 
 use std::cell::{Cell, RefCell};
 
+use faultlab_course::lessons::{LessonProgress, Progress};
 use itertools::Itertools;
 
 use super::course_tests::screen_of;
 use super::open_home_selection;
-use crate::lessons::{LessonProgress, Progress};
 use crate::tui::input::Code;
 use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::screen::Screen;
-use crate::tui::{Options, Start, State, app};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::{State, app};
 
 thread_local! {
     pub(super) static SAVED: RefCell<Progress> = RefCell::default();
@@ -25,8 +26,8 @@ pub(super) fn saved(name: &str) -> LessonProgress {
     SAVED.with_borrow(|progress| progress.lessons.get(name).cloned().unwrap_or_default())
 }
 
-pub(super) fn start(start: Start) -> State {
-    let options = Options {
+pub(super) fn start(start: StartScreen) -> State {
+    let options = StartupOptions {
         list_home_entries: || {
             SAVED.with_borrow(|saved| builtin_content::course(&saved.lessons, TODAY.get()))
         },
@@ -39,7 +40,7 @@ pub(super) fn start(start: Start) -> State {
             Ok(())
         },
         today: || TODAY.get(),
-        ..Options::default()
+        ..StartupOptions::default()
     };
     let mut state = State::new(start, options);
     open_home_selection::list(&mut state);

@@ -4,16 +4,17 @@
 //! `Sentence` is one such decision as text, such as `crash n1`. A *member* is a node or a client.
 //! Most functions here return the reason to show if their change is not possible.
 
-use crate::lab::scenario::script::moments;
-use crate::sim::Address;
-use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::script::{Interception, Sentence};
+use faultlab_lab::scenario::script::moments;
+use faultlab_sim::Address;
+use faultlab_sim::event_and_timer_text::timer_title;
+use faultlab_sim::script::{Interception, Sentence};
+
 use crate::tui::app::scrolling::{DIAGRAM_ROWS, scroll_diagram};
 use crate::tui::app::state::State;
 use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, SelectedMessage};
-use crate::tui::screen_context::manual_offers::NO_MESSAGE;
-use crate::tui::screen_context::{builtin_content, manual_offers};
+use crate::tui::screen_context::builtin_content;
+use crate::tui::screen_context::manual_offers::{self, NO_MESSAGE};
 use crate::tui::views::view_inputs::Selection;
 
 /// The key of the store that the user reads and writes.

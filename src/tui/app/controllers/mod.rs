@@ -14,7 +14,7 @@ mod ending_tests;
 mod evidence_tests;
 pub(super) mod exam;
 pub(super) mod explanation_jumps;
-pub mod help_text;
+pub(crate) mod help_text;
 #[cfg(test)]
 mod learner;
 pub mod load_user_lessons;
@@ -24,7 +24,7 @@ pub mod on_call;
 pub(crate) mod open_explanation;
 pub(crate) mod open_full_screen_pages;
 pub mod open_home_selection;
-pub mod palette_keys;
+pub(crate) mod palette_keys;
 #[cfg(test)]
 mod path_tests;
 mod pending_request;
@@ -34,7 +34,7 @@ pub(super) mod short_path;
 #[cfg(test)]
 mod short_path_tests;
 pub(crate) mod talk_experiments;
-mod talk_keys;
+pub(crate) mod talk_keys;
 pub(crate) mod talk_votes;
 pub(super) mod try_fix;
 pub(crate) mod what_if;

@@ -9,16 +9,14 @@
 //! The speaker can also change the run (`talk_experiments`), until `resume` restores the current
 //! stop. `talk_votes` records the audience's answers to a question.
 
+use faultlab_course::talks::{SavedTalk, TalkPosition};
+use faultlab_lab::Session;
+
 use super::talk_experiments::begin_experiment;
-pub use super::talk_keys::key;
-pub(crate) use super::talk_keys::paste;
 use super::talk_votes::{self, is_vote_prompt_open};
-use crate::lab::Session;
-use crate::talks::{SavedTalk, TalkPosition};
 use crate::tui::app::state::State;
 use crate::tui::cast::motion;
-use crate::tui::input::command::Command;
-use crate::tui::input::command::TalkAction;
+use crate::tui::input::command::{Command, TalkAction};
 use crate::tui::lab::PlaybackBounds;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};

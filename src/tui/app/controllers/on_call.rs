@@ -1,9 +1,10 @@
 //! Opens on-call cases, in which the learner diagnoses an outage. A number identifies each case.
 
+use faultlab_course::oncall::case::number::{CaseNumber, Level};
+use faultlab_course::oncall::course::classes_taught;
+use faultlab_lessons::GUIDED_CASE;
+
 use super::{drive_lesson, shown_exercise_mut};
-use crate::lessons::GUIDED_CASE;
-use crate::oncall::case::number::{CaseNumber, Level};
-use crate::oncall::course::classes_taught;
 use crate::tui::app::state::State;
 use crate::tui::oncall::{OnCall, saved_history};
 

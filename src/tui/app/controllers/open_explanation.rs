@@ -5,17 +5,17 @@
 //! cause analysis, which reruns the simulation. Its result is a `Chain` from fault to failure,
 //! cached in `lab.explanations` with the one shown first. The search for a fix starts after that.
 
+use faultlab_analysis::causes::{CauseAnalysis, Chain, Episode, explain_pending_request};
+use faultlab_analysis::narration::subject::Subject;
+use faultlab_course::lessons::Input;
+use faultlab_lab::assessment::Assessment;
+use faultlab_protocols::oracles::{Finding, Severity};
+
 use super::explanation_jumps::{handle_jump_key, jump_to_sentence};
 use super::{drive_lesson, pending_request, try_fix};
-use crate::causes::{CauseAnalysis, Chain, Episode, explain_pending_request};
-use crate::lab::assessment::Assessment;
-use crate::lessons::Input;
-use crate::narration::subject::Subject;
-use crate::oracles::{Finding, Severity};
 use crate::tui::app::scrolling::{DIAGRAM_ROWS, scroll_diagram};
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::input::command::Arrow;
-use crate::tui::input::command::Command;
+use crate::tui::input::command::{Arrow, Command};
 use crate::tui::lab::Lab;
 use crate::tui::lab::explained::WhyCursor;
 use crate::tui::lab::questions::{Question, Questions};

@@ -6,9 +6,10 @@
 //! these three holds its `opener`, the board to return to. `Switches` lists the open run's
 //! mechanisms.
 
-use crate::lab::{RunCommand, Session};
-use crate::mechanisms;
-use crate::sim::Instant;
+use faultlab_lab::{RunCommand, Session};
+use faultlab_protocols::mechanisms;
+use faultlab_sim::Instant;
+
 use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::boards::{Board, BoardRequest, Remedies, Taxonomy};
@@ -16,8 +17,7 @@ use crate::tui::input::command::Command;
 use crate::tui::input::fault_keys;
 use crate::tui::lab::{Lab, new_branch_message};
 use crate::tui::screen_context::screen::Commands;
-use crate::tui::screen_context::startup_options;
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::{self, StartScreen};
 
 /// Opens the full-screen page that `action` asks for, restoring any results that it computed
 /// earlier.
@@ -94,7 +94,7 @@ pub(crate) fn click(state: &mut State, row: Option<usize>) {
 
 /// Closes the full-screen page and opens a run. If the run cannot be opened, stays on the page and
 /// shows why.
-fn start_run(state: &mut State, start: Result<Start, String>) {
+fn start_run(state: &mut State, start: Result<StartScreen, String>) {
     if start.is_ok() {
         leave(state);
     }

@@ -4,22 +4,22 @@
 //! selecting an entry of another page also opens that page. An entry that replaces the open run
 //! goes through `discard_run` or `replace_screens`, which ask first if work would be lost.
 
+use faultlab_course::design::{self, records};
+use faultlab_lab::parse::name_lookup;
+use faultlab_lab::scenario::builtin;
+
 use super::{load_user_lessons, navigate_talk, on_call, palette_keys, short_path};
-use crate::design::{self, records};
-use crate::lab::parse::name_lookup;
-use crate::lab::scenario::builtin;
+use crate::tui::app;
 use crate::tui::app::state::State;
 use crate::tui::design::Designer;
-use crate::tui::home::Choice;
 use crate::tui::home::entries::{Page, Target, entries};
 use crate::tui::home::showcase::Showcase;
+use crate::tui::home::{self, Choice};
 use crate::tui::input::command::Command;
 use crate::tui::oncall::saved_history;
-use crate::tui::screen_context::builtin_content::LessonStatus;
-use crate::tui::screen_context::startup_options::{HomeEntry, Options};
+use crate::tui::screen_context::startup_options::{HomeEntry, LessonStatus, StartupOptions};
 use crate::tui::screen_context::{OpenScreen, Practice, builtin_content};
 use crate::tui::widgets::scroll::PAGE_ROWS;
-use crate::tui::{app, home};
 
 /// Rebuilds the home screen's list: the user's own lessons, then everything that is built in.
 pub fn list(state: &mut State) {
@@ -48,7 +48,7 @@ pub fn list(state: &mut State) {
 }
 
 /// Reads how many on-call cases the learner has played, and which briefs they have passed.
-fn saved_practice(options: &Options) -> Practice {
+fn saved_practice(options: &StartupOptions) -> Practice {
     let (designs, _) = options.progress(records::PROGRESS_NAME);
     let passed_briefs = design::all()
         .iter()

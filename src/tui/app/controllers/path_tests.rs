@@ -3,14 +3,17 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
+use faultlab_course::lessons::course::format::Beat;
+use faultlab_course::lessons::course::player::Player;
+use faultlab_course::lessons::{LessonProgress, TASKS};
+use faultlab_lessons::{COURSE, EXAM, GUIDED_CASE, LESSONS};
+
 use super::course_tests::{begin, guide, screen_of};
-use crate::lessons::course::format::Beat;
-use crate::lessons::course::player::Player;
-use crate::lessons::{COURSE, EXAM, GUIDED_CASE, LESSONS, LessonProgress, TASKS};
 use crate::tui::app::tests::tasks::SOLUTIONS;
 use crate::tui::course::LessonScreen;
 use crate::tui::input::Code;
-use crate::tui::{Options, Start, State, app};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::{State, app};
 
 thread_local! {
 static SAVED: RefCell<LessonProgress> = RefCell::default();
@@ -18,15 +21,15 @@ static SAVED: RefCell<LessonProgress> = RefCell::default();
 
 /// Starts the program again, with the progress that this test has saved.
 fn reopen(name: &str) -> State {
-    let options = Options {
+    let options = StartupOptions {
         load_progress: |_| Ok(SAVED.with_borrow(Clone::clone)),
         save_progress: |_, now| {
             SAVED.with_borrow_mut(|it| it.go_on(now.clone()));
             Ok(())
         },
-        ..Options::default()
+        ..StartupOptions::default()
     };
-    State::new(Start::Lesson(name.into()), options)
+    State::new(StartScreen::Lesson(name.into()), options)
 }
 
 fn press(state: &mut State, keys: &str) {
@@ -172,7 +175,7 @@ fn a_lesson_that_resumes_earlier_says_so_wherever_it_was_left() {
 #[test]
 fn an_answer_to_a_removed_question_brings_the_notice() {
     let answers = ["beat:wait", "beat:rule"]
-        .map(|it| (it.to_owned(), crate::lessons::progress::Answer::default()));
+        .map(|it| (it.to_owned(), faultlab_course::lessons::progress::Answer::default()));
     SAVED.set(LessonProgress { answers: answers.into(), ..LessonProgress::default() });
     assert!(screen(&mut reopen("which-protocol")).contains("has changed"));
 }
@@ -180,8 +183,8 @@ fn an_answer_to_a_removed_question_brings_the_notice() {
 #[test]
 fn a_users_own_key_for_a_fault_does_not_skip_the_task() {
     let keys = Some(("keys.ron".to_owned(), r#"{ "partition": ["n"] }"#.to_owned()));
-    let options = Options { keys, ..Options::default() };
-    let mut state = State::new(Start::Lesson("old-value".into()), options);
+    let options = StartupOptions { keys, ..StartupOptions::default() };
+    let mut state = State::new(StartScreen::Lesson("old-value".into()), options);
     press(&mut state, "nc");
     assert!(guide(&state).lets_time_run());
 }

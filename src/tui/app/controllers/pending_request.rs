@@ -1,8 +1,9 @@
 //! Explains why a request is still waiting, for when the run has no failure to explain yet.
 
+use faultlab_analysis::causes::{Brief, Chain, explain_pending_request};
+use faultlab_protocols::oracles::{self, Finding};
+
 use super::open_explanation::is_error;
-use crate::causes::{Brief, Chain, explain_pending_request};
-use crate::oracles::{self, Finding};
 use crate::tui::lab::Lab;
 use crate::tui::lab::explained::{Explained, WhyCursor};
 use crate::tui::lab::questions::Questions;

@@ -7,18 +7,19 @@
 //! - `Branch` and `Comparison`: the lists of the run's branches and of comparisons.
 //! - `Leave`: the confirmation before unsaved work is lost.
 
+use faultlab_course::lessons::Input;
+use faultlab_course::lessons::progress::REASON_CHARS_MAX;
+use faultlab_lab::Session;
+use faultlab_lab::what_if::dial::Direction;
+use faultlab_sim::{Instant, Span};
+
 use super::{drive_lesson, manual, talk_votes, what_if};
-use crate::lab::Session;
-use crate::lab::what_if::dial::Direction;
-use crate::lessons::Input;
-use crate::lessons::progress::REASON_CHARS_MAX;
-use crate::sim::{Instant, Span};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, fault_keys, type_into};
 use crate::tui::lab::Lab;
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 use crate::tui::widgets::scroll::{self, PAGE_ROWS};
 use crate::tui::{app, incident};
 
@@ -240,22 +241,22 @@ pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
 }
 
 /// Returns a new run of the same scenario, with the same homework, protocol and incident.
-fn fresh_start(lab: &Lab, seed: u64) -> Start {
+fn fresh_start(lab: &Lab, seed: u64) -> StartScreen {
     let scenario = lab.scenario_for_restart().clone();
     if let Some(homework) = lab.session().homework() {
         let homework = Box::new(homework.clone());
-        return Start::Homework { scenario: Box::new(scenario), seed, homework };
+        return StartScreen::Homework { scenario: Box::new(scenario), seed, homework };
     }
     let name = lab.name.clone();
     let run = match lab.session().custom_protocol() {
         Some(protocol) => {
             let session = Session::with_protocol(scenario, seed, protocol.clone());
-            Start::Replay { session: Box::new(session), name }
+            StartScreen::Replay { session: Box::new(session), name }
         }
-        None => Start::lab(scenario, seed, name),
+        None => StartScreen::lab(scenario, seed, name),
     };
     match lab.incident.shown() {
-        Some(player) => Start::Incident { incident: player.incident, run: Box::new(run) },
+        Some(player) => StartScreen::Incident { incident: player.incident, run: Box::new(run) },
         None => run,
     }
 }

@@ -6,9 +6,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use faultlab_course::lessons::review_plan::{self, ScheduleId};
+use faultlab_course::lessons::{LessonProgress, Tutor};
+use faultlab_lessons::LESSONS;
+
 use super::shown_exercise_mut;
-use crate::lessons::review_plan::ScheduleId;
-use crate::lessons::{LESSONS, LessonProgress, Tutor, review_plan};
 use crate::tui::app::state::State;
 use crate::tui::lab::Lab;
 use crate::tui::lab::exercise_controller::{ExerciseController, Review, ReviewAnswer};

@@ -3,8 +3,9 @@
 //! The path is a short route through the course: the first lesson, a page on each failure class,
 //! and the last lesson. A *stop* is a position on it.
 
+use faultlab_course::lessons::short_path::{FIRST_LESSON, LAST_LESSON, PROGRESS_NAME, Stop};
+
 use super::drive_lesson;
-use crate::lessons::short_path::{FIRST_LESSON, LAST_LESSON, PROGRESS_NAME, Stop};
 use crate::tui::app::state::State;
 use crate::tui::boards::taxonomy::ClassTour;
 use crate::tui::course::LessonScreen;

@@ -2,16 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_analysis::experiments::tolerance;
+use faultlab_course::lessons::course::format::{Beat, Choice};
+use faultlab_course::oncall::case::number::Level;
+use faultlab_course::oncall::{Class, System};
+use faultlab_lessons::{GUIDED_CASE, LESSONS};
+
 use super::course_tests::{guide, screen_of};
 use super::learner::{TODAY, assert_shows, press, saved, screen, start};
-use crate::experiments::tolerance;
-use crate::lessons::course::format::{Beat, Choice};
-use crate::lessons::{GUIDED_CASE, LESSONS};
-use crate::oncall::case::number::Level;
-use crate::oncall::{Class, System};
 use crate::tui::course::LessonScreen;
 use crate::tui::oncall::OnCall;
-use crate::tui::{Start, State, app};
+use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::{State, app};
 
 fn lesson(state: &State) -> &LessonScreen {
     state.app.top_as().expect("a lesson is open")
@@ -38,7 +40,7 @@ fn title(state: &mut State) -> String {
 #[test]
 #[ignore = "slow"]
 fn enter_leads_through_the_path_and_into_the_course_also_after_quitting() {
-    let mut state = start(Start::Home);
+    let mut state = start(StartScreen::Home);
     press(&mut state, "↓⏎↑");
     assert_shows(&mut state, "► The 30-minute path");
     press(&mut state, "⏎");
@@ -49,7 +51,7 @@ fn enter_leads_through_the_path_and_into_the_course_also_after_quitting() {
     let mut classes = BTreeSet::new();
     for place in 0..9 {
         if place == 4 {
-            state = start(Start::Home);
+            state = start(StartScreen::Home);
             assert_shows(&mut state, "resume: the 30-minute path");
             press(&mut state, "↓⏎⏎");
         }
@@ -66,7 +68,7 @@ fn enter_leads_through_the_path_and_into_the_course_also_after_quitting() {
     assert_eq!(lesson(&state).name, LESSONS[1].0);
     assert_eq!(lesson(&state).next_stop, None);
 
-    state = start(Start::Home);
+    state = start(StartScreen::Home);
     press(&mut state, "↓⏎");
     assert_shows(&mut state, "path ✓");
 }
@@ -74,7 +76,7 @@ fn enter_leads_through_the_path_and_into_the_course_also_after_quitting() {
 #[test]
 #[ignore = "slow"]
 fn the_path_goes_on_after_a_failed_lesson_and_after_a_visit_to_the_lab() {
-    let mut state = start(Start::Home);
+    let mut state = start(StartScreen::Home);
     press(&mut state, "↓⏎↑⏎");
     finish(&mut state, false);
     press(&mut state, "x⏎⏎");
@@ -89,7 +91,7 @@ fn the_path_goes_on_after_a_failed_lesson_and_after_a_visit_to_the_lab() {
 
 #[test]
 fn the_home_screen_names_the_key_of_the_classes_and_the_list_names_the_task() {
-    let mut state = start(Start::Home);
+    let mut state = start(StartScreen::Home);
     assert_shows(&mut state, "T shows the nine failure classes");
     press(&mut state, "↓⏎↓↓↓↓↓↓↓↓");
     let screen = screen(&mut state);
@@ -101,7 +103,7 @@ fn the_home_screen_names_the_key_of_the_classes_and_the_list_names_the_task() {
 
 #[test]
 fn the_tolerance_table_shows_every_class_from_80_columns_on() {
-    let mut state = start(Start::Home);
+    let mut state = start(StartScreen::Home);
     for keys in ["t", "b", "T\t"] {
         press(&mut state, keys);
         for width in [80, 100, 115, 120] {
@@ -116,11 +118,11 @@ fn the_tolerance_table_shows_every_class_from_80_columns_on() {
 
 #[test]
 fn a_task_is_saved_when_it_is_solved_but_not_when_its_solution_is_shown() {
-    let mut state = start(Start::Lesson("old-value".into()));
+    let mut state = start(StartScreen::Lesson("old-value".into()));
     press(&mut state, "xx");
     assert!(guide(&state).tutor().is_closed() && !saved("old-value").is_passed());
 
-    state = start(Start::Lesson("old-value".into()));
+    state = start(StartScreen::Lesson("old-value".into()));
     press(&mut state, "8c");
     assert!(!saved("old-value").is_passed());
     while !state.lab.as_ref().is_some_and(|lab| lab.has_reached_goal()) {
@@ -134,7 +136,7 @@ fn a_task_is_saved_when_it_is_solved_but_not_when_its_solution_is_shown() {
 
 #[test]
 fn the_first_case_is_a_crash_in_the_store_on_any_day() {
-    let state = start(Start::Home);
+    let state = start(StartScreen::Home);
     let mut numbers = BTreeSet::new();
     for day in 20_000..20_100 {
         TODAY.set(day);
@@ -149,7 +151,7 @@ fn the_first_case_is_a_crash_in_the_store_on_any_day() {
 #[test]
 #[ignore = "slow"]
 fn the_guided_case_of_practice_leads_to_a_case_and_not_to_the_exam() {
-    let mut state = start(Start::Home);
+    let mut state = start(StartScreen::Home);
     press(&mut state, "↓↓↓⏎↓⏎");
     assert_eq!(guide(&state).name, GUIDED_CASE);
     press(&mut state, "n⏎↓pe8⏎⏎⏎");
@@ -163,7 +165,7 @@ fn the_guided_case_of_practice_leads_to_a_case_and_not_to_the_exam() {
 #[ignore = "slow"]
 fn a_debrief_says_that_it_accepts_two_classes() {
     for (class, word) in [('5', "ACCEPTED"), ('6', "RIGHT")] {
-        let mut state = start(Start::Home);
+        let mut state = start(StartScreen::Home);
         super::on_call::open(&mut state, "62032".parse().ok(), None);
         press(&mut state, &format!("i↓↓{class}⏎"));
         assert_shows(&mut state, &format!("DIAGNOSIS ✓ {word}"));

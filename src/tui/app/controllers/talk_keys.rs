@@ -4,14 +4,14 @@
 //! *uncovered*: its run is *on script* (unchanged by the speaker), with nothing opened over it. At
 //! a question, digits are the audience's vote counts, and must not inject faults.
 
+use faultlab_course::talks::Votes;
+use faultlab_course::talks::audience_votes::answer_letter;
+
 use super::navigate_talk::{is_at_question, is_on_script, is_playing_to_stop, is_uncovered};
 use super::talk_votes::is_vote_prompt_open;
 use super::{navigate_talk, prompt_keys};
-use crate::talks::Votes;
-use crate::talks::audience_votes::answer_letter;
 use crate::tui::app::state::{Overlay, State};
-use crate::tui::input::command::Command;
-use crate::tui::input::command::TalkAction;
+use crate::tui::input::command::{Command, TalkAction};
 use crate::tui::input::{Code, Key, Modifiers};
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::talk::presenter::Presenter;

@@ -1,8 +1,9 @@
 //! Records the audience's votes on a talk's question. The speaker counts a show of hands, and types
 //! one number for each answer, such as `12 7 3`.
 
+use faultlab_course::talks::Votes;
+
 use super::navigate_talk::save_progress;
-use crate::talks::Votes;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 

@@ -7,11 +7,12 @@
 //! An incident (the replay of a real outage) is instead replaced by its changed run. The changed
 //! run keeps the *earlier* one, to which Esc returns.
 
+use faultlab_analysis::causes::RunVariant;
+use faultlab_lab::incidents::Obstacle;
+use faultlab_lab::what_if::dial::{Dial, Direction};
+use faultlab_lab::what_if::settings::Settings;
+
 use super::{open_explanation, palette_keys, talk_experiments};
-use crate::causes::RunVariant;
-use crate::incidents::Obstacle;
-use crate::lab::what_if::dial::{Dial, Direction};
-use crate::lab::what_if::settings::Settings;
 use crate::tui::app::state::State;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;

@@ -1,9 +1,11 @@
 //! Holds the moment at which a fault stops being latent to a separate run that lacks the fault.
 
-use super::{Run, Tally, all_variants, in_every_protocol, share};
-use crate::lab::{FaultStatus, Session};
-use crate::sim::rng::mix;
-use crate::sim::{Address, EventId, EventKind, FaultId, Input, Instant, Span};
+use faultlab_lab::{FaultStatus, Session};
+use faultlab_sim::rng::mix;
+use faultlab_sim::{Address, EventId, EventKind, FaultId, Input, Instant, Span};
+use faultlab_support::share;
+
+use super::{Run, Tally, all_variants, in_every_protocol};
 
 type Event<'a> = (Instant, Option<Address>, &'a EventKind);
 

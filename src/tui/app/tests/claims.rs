@@ -1,14 +1,15 @@
 //! Checks each claim of an assessment against the raw trace.
 
-use super::Contradictions;
-use super::witness::{Fate, Witness};
-use crate::lab::assessment::{
+use faultlab_lab::assessment::{
     Assessment, ErrorKind, FailureKind, Grade, Outage, State, Symptom, properties,
 };
-use crate::oracles::Bounds;
-use crate::sim::{
+use faultlab_protocols::oracles::Bounds;
+use faultlab_sim::{
     Address, CallId, ClientReport, EventKind, Instant, Op, Outcome, ProcessState, Span,
 };
+
+use super::Contradictions;
+use super::witness::{Fate, Witness};
 
 pub fn check(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
     counts(run, seen, found);

@@ -1,11 +1,11 @@
 //! Checks that every protocol's diagram is on the screen, and that stepping explains it.
 
+use faultlab_sim::{Address, Instant, ProcessState};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::frame::Frame;
 use super::{Run, SCENARIOS, Tally};
-use crate::sim::{Address, Instant, ProcessState};
 use crate::tui::app::draw::draw;
 use crate::tui::app::input;
 use crate::tui::input::{Code, fault_keys};
@@ -122,7 +122,7 @@ fn the_first_minute_has_no_traps() {
     }
     let (fault, _) = run.lab().faults.last().expect("a fault");
     assert_eq!(
-        crate::faults::variant(&fault.spec).name,
+        faultlab_protocols::faults::variant(&fault.spec).name,
         fault_keys::variants('6').nth(1).expect("it exists").name
     );
 }

@@ -2,15 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use faultlab_analysis::narration::shots::TurningPointKind;
+use faultlab_lab::Session;
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, travelling};
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{Address, EventId, EventKind, Instant, Record, Span};
+use faultlab_support::share;
 use ratatui::layout::Rect;
 
 use super::stage::Screen;
 use super::{Run, SCENARIOS, Tally, default_variants};
-use crate::lab::Session;
-use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, travelling};
-use crate::narration::shots::{Topic, TurningPointKind};
-use crate::share::share;
-use crate::sim::{Address, EventId, EventKind, Instant, Record, Span};
 use crate::tui::overview::headline::{Headline, topic};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::screen_context::with_run_view;

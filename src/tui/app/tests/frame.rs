@@ -2,14 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::assessment::{Assessment, State as RunState};
+use faultlab_sim::{Instant, ProcessState};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
 use super::Contradictions;
 use super::witness::{Fate, Witness};
-use crate::lab::assessment::{Assessment, State as RunState};
-use crate::sim::Instant;
-use crate::sim::ProcessState;
 use crate::tui::app::draw;
 use crate::tui::app::state::State;
 use crate::tui::widgets::assessment_text as text;

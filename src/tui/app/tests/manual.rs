@@ -1,13 +1,14 @@
 //! Manual mode and the textbook moments, by keys and clicks.
 
+use faultlab_assets::MOMENTS;
+use faultlab_lab::{Replay, Session, read_scenario};
+use faultlab_sim::rng::mix;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
 use super::{Run, SCENARIOS, Tally};
-use crate::lab::scenario::script::moments::MOMENTS;
-use crate::lab::{Replay, Session, read_scenario};
-use crate::sim::rng::mix;
-use crate::tui::app::{draw::draw, input, tick};
+use crate::tui::app::draw::draw;
+use crate::tui::app::{input, tick};
 use crate::tui::input::{Code, Event, Mouse};
 use crate::tui::screen_context::builtin_content;
 
@@ -143,7 +144,7 @@ fn a_saved_script_has_no_line_that_does_nothing() {
         let text = run.lab().session().to_script_file();
         comments += text.matches("This did nothing").count();
         let scenario = read_scenario(name, &text).unwrap_or_else(|it| panic!("{seed}: {it}"));
-        let (end, mut saved) = (crate::sim::Instant(scenario.until.0), Session::new(scenario, 1));
+        let (end, mut saved) = (faultlab_sim::Instant(scenario.until.0), Session::new(scenario, 1));
         saved.advance_to(end, u64::MAX);
         assert_eq!(saved.idle_line(), None, "{seed}: {text}");
     }

@@ -25,22 +25,22 @@ mod witness;
 
 use std::collections::BTreeMap;
 
+use faultlab_lab::assessment::Assessment;
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{Seek, Session, read_scenario};
+use faultlab_protocols::faults::{FAULTS, Variant};
+use faultlab_sim::rng::mix;
+use faultlab_sim::{Address, Span};
+use faultlab_support::share;
 use frame::Frame;
 use witness::Witness;
 
 use super::state::State;
-use crate::faults::{FAULTS, Variant};
-use crate::lab::assessment::Assessment;
-use crate::lab::scenario::builtin;
-use crate::lab::{Seek, Session, read_scenario};
-use crate::share::share;
-use crate::sim::rng::mix;
-use crate::sim::{Address, Span};
 use crate::tui::input::command::Command;
 use crate::tui::input::fault_keys;
 use crate::tui::lab::Lab;
 use crate::tui::overview::focus::Progress;
-use crate::tui::screen_context::startup_options::{Options, Start};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 use crate::tui::views::view_inputs::Selection;
 
 /// The default scenario of each protocol.
@@ -114,7 +114,7 @@ impl<'a> Run<'a> {
 
     fn of_text(name: &str, text: &str, seed: u64, tally: &'a mut Tally) -> Run<'a> {
         let scenario = read_scenario(name, text).expect("a valid scenario");
-        let state = State::new(Start::lab(scenario, seed, name), Options::default());
+        let state = State::new(StartScreen::lab(scenario, seed, name), StartupOptions::default());
         let witness = Witness::new(state.lab.as_ref().expect("an open run").session());
         let mut run = Run { name: format!("{name} seed {seed}"), state, witness, tally };
         run.tally.runs += 1;

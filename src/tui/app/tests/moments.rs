@@ -1,13 +1,14 @@
 //! What manual mode shows: the nodes' own state, the captions and the user's script.
 
+use faultlab_assets::MOMENTS;
+use faultlab_lab::{Session, read_scenario};
+
 use super::{Run, Tally};
-use crate::lab::scenario::script::moments::MOMENTS;
-use crate::lab::{Session, read_scenario};
 use crate::tui::app::input;
 use crate::tui::input::Code;
 use crate::tui::manual::caption;
 use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 
 const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
 
@@ -15,7 +16,7 @@ impl Run<'_> {
     fn open_script(&mut self, settings: &str, lines: &[&str]) {
         let text = format!("Scenario(title: \"t\", {settings}, script: {lines:?}, until: \"5s\")");
         let scenario = read_scenario("t", &text).unwrap_or_else(|it| panic!("{it}"));
-        self.state.open(Start::lab(scenario, 1, "t".to_owned()));
+        self.state.open(StartScreen::lab(scenario, 1, "t".to_owned()));
     }
 
     fn play_line(&mut self) -> String {
@@ -105,11 +106,12 @@ fn written_captions_give_way_once_a_switch_differs() {
     let scenario = read_scenario("t", text).expect("valid");
     let is_written =
         |caption: &String| caption.split(". ").all(|it| text.contains(it.trim_end_matches('.')));
-    run.state.open(Start::lab(scenario.clone(), 1, "t".to_owned()));
+    run.state.open(StartScreen::lab(scenario.clone(), 1, "t".to_owned()));
     assert!(is_written(&run.play_line()));
 
-    run.state.open(Start::lab(scenario.clone(), 1, "t".to_owned()));
-    run.lab().apply(crate::lab::RunCommand::Set { switch: "commit_own_term".to_owned(), on: true });
+    run.state.open(StartScreen::lab(scenario.clone(), 1, "t".to_owned()));
+    run.lab()
+        .apply(faultlab_lab::RunCommand::Set { switch: "commit_own_term".to_owned(), on: true });
     let captions = run.play_all();
     assert!(
         captions.len() == 4 && !is_written(&captions[0]) && !is_written(&captions[3]),
@@ -117,8 +119,8 @@ fn written_captions_give_way_once_a_switch_differs() {
     );
 
     let changed =
-        crate::lab::Change::Switch { switch: "commit_own_term", on: true }.apply(&scenario);
-    run.state.open(Start::lab(changed.expect("a switch"), 1, "t".to_owned()));
+        faultlab_lab::Change::Switch { switch: "commit_own_term", on: true }.apply(&scenario);
+    run.state.open(StartScreen::lab(changed.expect("a switch"), 1, "t".to_owned()));
     assert!(!is_written(&run.play_line()));
 }
 

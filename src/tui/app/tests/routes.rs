@@ -1,18 +1,20 @@
 //! Reaches one moment by different keys. What is shown there must not depend on the route.
 
+use faultlab_analysis::causes::Confirmed;
+use faultlab_analysis::causes::attribution::Blame;
+use faultlab_lab::Seek;
+use faultlab_lab::assessment::Assessment;
+use faultlab_lab::scenario::builtin;
+use faultlab_protocols::oracles::client_harm::Harm;
+use faultlab_sim::rng::mix;
+use faultlab_sim::{Address, Instant};
+use faultlab_support::share;
+
 use super::frame::Frame;
 use super::stage::Screen;
 use super::{Run, SCENARIOS, Tally, default_variants};
-use crate::causes::Confirmed;
-use crate::causes::attribution::Blame;
-use crate::lab::Seek;
-use crate::lab::assessment::Assessment;
-use crate::lab::scenario::builtin;
-use crate::oracles::client_harm::Harm;
-use crate::share::share;
-use crate::sim::rng::mix;
-use crate::sim::{Address, Instant};
-use crate::tui::app::{self, state::State};
+use crate::tui::app;
+use crate::tui::app::state::State;
 use crate::tui::input::Code;
 use crate::tui::input::command::Command;
 use crate::tui::lab::explained::Explained;

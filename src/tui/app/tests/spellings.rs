@@ -5,22 +5,22 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::parse::read_ron;
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::scenario::overrides::with_fault_id;
+use faultlab_lab::scenario::setting_path::TokenizedScenario;
+use faultlab_lab::scenario::switch_overrides::with_settings;
+use faultlab_lab::session::same_targets::for_rerun;
+use faultlab_lab::what_if::dial::Dial;
+use faultlab_lab::what_if::settings::Settings;
+use faultlab_lab::{RunCommand, Scenario, Session, read_scenario};
+use faultlab_protocols::faults::Target;
+use faultlab_sim::Address;
+use faultlab_sim::rng::mix;
+use faultlab_support::share;
 use ron::extensions::Extensions;
 
 use super::{SCENARIOS, all_variants};
-use crate::faults::Target;
-use crate::lab::parse::read_ron;
-use crate::lab::scenario::builtin;
-use crate::lab::scenario::overrides::with_fault_id;
-use crate::lab::scenario::setting_path::TokenizedScenario;
-use crate::lab::scenario::switch_overrides::with_settings;
-use crate::lab::session::same_targets::for_rerun;
-use crate::lab::what_if::dial::Dial;
-use crate::lab::what_if::settings::Settings;
-use crate::lab::{RunCommand, Scenario, Session, read_scenario};
-use crate::share::share;
-use crate::sim::Address;
-use crate::sim::rng::mix;
 use crate::tui::lab::setting_form::{Entry, SettingForm};
 
 /// One value of a type. In each text, `A` is a random digit, and `B` is a larger one.

@@ -1,16 +1,16 @@
 //! Checks that the lab's picture shows each node, each column and each class of fault.
 
+use faultlab_lab::text::fault_descriptions::short_name;
+use faultlab_protocols::faults::{self, Variant};
+use faultlab_protocols::protocols::common::diagram::Body;
+use faultlab_protocols::protocols::facts::Leadership;
+use faultlab_sim::{Address, ProcessState};
+use faultlab_support::share;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Color;
 
 use super::{Run, SCENARIOS, Tally, all_variants, default_variants, in_every_protocol};
-use crate::faults::{self, Variant};
-use crate::lab::scenario::facts::Leadership;
-use crate::lab::session::diagram::Body;
-use crate::lab::text::fault_descriptions::short_name;
-use crate::share::share;
-use crate::sim::{Address, ProcessState};
 use crate::tui::app::draw::draw;
 use crate::tui::app::{input, tick};
 use crate::tui::input::{Event, Mouse};
@@ -107,7 +107,7 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
         let names =
             [faults::class(&fault.spec).title(), fault.spec.title(), short_name(&fault.spec)];
         let is_named = names.iter().any(|name| card.contains(name));
-        assert!(is_named || !is_hit || *stage == crate::lab::FaultStatus::Healed, "{context}");
+        assert!(is_named || !is_hit || *stage == faultlab_lab::FaultStatus::Healed, "{context}");
     }
     let is_counted =
         (1..lab.snapshot.clients).any(|more| text.contains(&format!("+{more} client")));

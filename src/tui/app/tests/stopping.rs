@@ -2,18 +2,20 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use faultlab_course::lessons::TASKS;
+use faultlab_course::lessons::meter::Meter;
+use faultlab_lessons::LESSONS;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lessons::meter::Meter;
-use crate::lessons::{LESSONS, TASKS};
 use crate::tui::course::LessonScreen;
 use crate::tui::input::Code;
 use crate::tui::screen_context::builtin_content;
-use crate::tui::{Options, Start, State, app};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::{State, app};
 
-fn open(start: Start, options: Options) -> (State, Meter) {
-    let mut state = State::new(Start::Home, options);
+fn open(start: StartScreen, options: StartupOptions) -> (State, Meter) {
+    let mut state = State::new(StartScreen::Home, options);
     let meter = state.app.meter.get_or_insert_default().clone();
     state.open(start);
     (state, meter)
@@ -44,11 +46,12 @@ fn a_stopped_key_changes_neither_a_lesson_nor_its_progress() {
         SAVES.fetch_add(1, Ordering::Relaxed);
         Ok(())
     };
-    let options = Options { save_progress, reduced_motion: true, ..Options::default() };
-    let start = || Start::Lesson(LESSONS[0].0.to_owned());
+    let options =
+        StartupOptions { save_progress, reduced_motion: true, ..StartupOptions::default() };
+    let start = || StartScreen::Lesson(LESSONS[0].0.to_owned());
     let (mut stopped, meter) = open(start(), options);
     let (mut undisturbed, _) =
-        open(start(), Options { reduced_motion: true, ..Options::default() });
+        open(start(), StartupOptions { reduced_motion: true, ..StartupOptions::default() });
     let mut stops = 0;
     while stopped.app.top_as::<LessonScreen>().is_some_and(|lesson| !lesson.player.is_over) {
         for key in [Code::Char('2'), Code::Char('x'), Code::Enter] {
@@ -73,10 +76,10 @@ fn a_stopped_key_changes_neither_a_lesson_nor_its_progress() {
 #[test]
 fn a_lesson_or_a_task_does_not_open_if_that_is_stopped() {
     for name in [LESSONS[0].0, TASKS[0]] {
-        let (mut state, meter) = open(Start::Home, Options::default());
+        let (mut state, meter) = open(StartScreen::Home, StartupOptions::default());
         let home = screen(&mut state);
         meter.ask_to_stop();
-        state.open(Start::Lesson(name.to_owned()));
+        state.open(StartScreen::Lesson(name.to_owned()));
         assert_eq!(screen(&mut state), home, "{name}");
     }
 }
@@ -84,7 +87,7 @@ fn a_lesson_or_a_task_does_not_open_if_that_is_stopped() {
 #[test]
 fn a_stopped_search_for_a_milestone_leaves_the_run_in_place() {
     let start = builtin_content::named("majority-crash").expect("it comes with the program");
-    let (mut state, meter) = open(start, Options::default());
+    let (mut state, meter) = open(start, StartupOptions::default());
     let before = screen(&mut state);
     assert!(press_and_stop(&mut state, &meter, Code::Char(']')));
     assert_eq!(screen(&mut state), before);
@@ -98,7 +101,7 @@ fn a_stopped_search_for_a_milestone_leaves_the_run_in_place() {
 #[ignore = "slow"]
 fn a_stopped_key_leaves_a_talk_on_its_slide() {
     let start = || builtin_content::open_talk("blocking").expect("it comes with the program");
-    let options = || Options { reduced_motion: true, ..Options::default() };
+    let options = || StartupOptions { reduced_motion: true, ..StartupOptions::default() };
     let (mut stopped, meter) = open(start(), options());
     let (mut undisturbed, _) = open(start(), options());
     let mut stops = 0;
@@ -119,7 +122,7 @@ fn a_stopped_key_leaves_a_talk_on_its_slide() {
 #[ignore = "slow"]
 fn the_help_follows_a_run_that_changes_behind_it() {
     let start = builtin_content::named("majority-crash").expect("it comes with the program");
-    let (mut state, _) = open(start, Options::default());
+    let (mut state, _) = open(start, StartupOptions::default());
     app::input(&mut state, Code::Char('?'));
     let first = screen(&mut state);
     for _ in 0..60 {

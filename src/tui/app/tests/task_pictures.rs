@@ -1,24 +1,25 @@
 //! Holds the picture of a task to the sentence above it, and both to the raw trace.
 
+use faultlab_analysis::narration::walkthrough::Fact;
+use faultlab_lab::Session;
+use faultlab_lab::text::message_label::value_read;
+use faultlab_protocols::oracles::errors::stale_write;
+use faultlab_protocols::oracles::failures::{durable, linearizable};
+use faultlab_protocols::oracles::{Finding, Signal};
+use faultlab_sim::{
+    Address, CallId, ClientReport, EventId, EventKind, Op, Outcome, ProtocolEvent, Record,
+};
+use faultlab_support::share;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lab::Session;
-use crate::lab::text::message_label::value_read;
-use crate::narration::walkthrough::Fact;
-use crate::oracles::errors::stale_write;
-use crate::oracles::failures::{durable, linearizable};
-use crate::oracles::{Finding, Signal};
-use crate::share::share;
-use crate::sim::{
-    Address, CallId, ClientReport, EventId, EventKind, Op, Outcome, ProtocolEvent, Record,
-};
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
 use crate::tui::lab::attempt::Phase;
 use crate::tui::overview::focus::Progress;
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 use crate::tui::views::view_inputs::RunView;
-use crate::tui::{Options, Start, State, app};
+use crate::tui::{State, app};
 
 const TICK_US: u64 = 100_000;
 const SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
@@ -33,8 +34,8 @@ const CASES: [(&str, &str, usize); 5] = [
 ];
 
 fn begin(task: &str, keys: &str, size: (u16, u16)) -> State {
-    let start = Start::Lesson(task.to_owned());
-    let mut state = State::new(start, Options::default());
+    let start = StartScreen::Lesson(task.to_owned());
+    let mut state = State::new(start, StartupOptions::default());
     state.size = size;
     for key in keys.chars() {
         app::input(&mut state, if key == '→' { Code::Right } else { Code::Char(key) });

@@ -2,20 +2,21 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_course::lessons::format::ExerciseStep;
+use faultlab_course::lessons::{self, Input, LessonProgress, TASKS, Tutor};
+use faultlab_lab::{RunCommand, Session};
+use faultlab_protocols::oracles::{Severity, Signal};
+use faultlab_sim::{ClientReport, EventKind, Op};
+use faultlab_support::share;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lab::{RunCommand, Session};
-use crate::lessons::format::ExerciseStep;
-use crate::lessons::{self, Input, LessonProgress, TASKS, Tutor};
-use crate::oracles::{Severity, Signal};
-use crate::share::share;
-use crate::sim::{ClientReport, EventKind, Op};
 use crate::tui::input::{Code, fault_keys};
 use crate::tui::lab::Lab;
 use crate::tui::lab::attempt::Phase;
 use crate::tui::lab::exercise_controller::ExerciseController;
-use crate::tui::{Options, Start, State, app};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::{State, app};
 
 const TICK_US: u64 = 100_000;
 const SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
@@ -56,8 +57,8 @@ struct Learner(State);
 
 impl Learner {
     fn at(task: &str, size: (u16, u16)) -> Learner {
-        let start = Start::Lesson(task.to_owned());
-        let mut state = State::new(start, Options::default());
+        let start = StartScreen::Lesson(task.to_owned());
+        let mut state = State::new(start, StartupOptions::default());
         state.size = size;
         Learner(state)
     }
@@ -306,7 +307,7 @@ fn the_task_on_two_phase_commit_opens_without_a_node_in_doubt() {
 #[ignore = "slow"]
 fn every_built_in_exercise_with_a_goal_is_a_task() {
     let mut with_goal = BTreeSet::new();
-    for (name, _) in &lessons::LESSONS[lessons::COURSE..] {
+    for (name, _) in &faultlab_lessons::LESSONS[faultlab_lessons::COURSE..] {
         let lesson = lessons::find(name)
             .expect("it is built in")
             .expect("it is valid")

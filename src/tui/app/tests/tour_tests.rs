@@ -1,17 +1,18 @@
 //! Follows the hints by keys, as a user would, and holds what the headline tells to the raw trace.
 
-use super::stage::Screen;
-use super::witness::Witness;
-use super::{Run, SCENARIOS, Tally};
-use crate::lab::scenario::builtin;
-use crate::lab::{Replay, RunCommand, Seek, Session, read_scenario};
-use crate::narration::lab_experiments::ProtocolExperiments;
-use crate::oracles::Signal;
-use crate::share::share;
-use crate::sim::{
+use faultlab_analysis::narration::lab_experiments::ProtocolExperiments;
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{Replay, RunCommand, Seek, Session, read_scenario};
+use faultlab_protocols::oracles::Signal;
+use faultlab_sim::{
     Address, ClientReport, DecisionKind as D, EventId, EventKind, Instant, Outcome,
     ProtocolEvent as P, Record, Role,
 };
+use faultlab_support::share;
+
+use super::stage::Screen;
+use super::witness::Witness;
+use super::{Run, SCENARIOS, Tally};
 use crate::tui::app::{input, tick};
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;

@@ -1,9 +1,10 @@
 //! Checks that the clock is slow at rest, and that the user never waits for more than 15 seconds.
 
+use faultlab_lab::assessment::{Assessment, State};
+use faultlab_sim::{ProcessState, Span};
+use faultlab_support::share;
+
 use super::{Run, Tally, default_variants, in_every_protocol};
-use crate::lab::assessment::{Assessment, State};
-use crate::share::share;
-use crate::sim::{ProcessState, Span};
 
 const FRAME_US: u64 = 50_000;
 

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::lab::Session;
-use crate::lab::assessment::FaultChange;
-use crate::sim::{
+use faultlab_lab::Session;
+use faultlab_lab::assessment::FaultChange;
+use faultlab_sim::{
     Address, CallId, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, Op,
     Outcome, ProcessState, ProtocolEvent, Record, Role, Slot, Span,
 };

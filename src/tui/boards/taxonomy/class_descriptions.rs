@@ -2,9 +2,9 @@
 //!
 //! Definitions and lessons come from the glossary, and variants from the fault catalogue.
 
-use crate::faults::Class;
-use crate::lessons::glossary;
-use crate::lessons::glossary::Term;
+use faultlab_course::lessons::glossary::{self, Term};
+use faultlab_protocols::faults::Class;
+
 use crate::tui::input::fault_keys;
 
 /// How many failure classes are drawn as nested boxes, each class including the next (Byzantine

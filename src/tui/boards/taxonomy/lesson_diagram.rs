@@ -4,13 +4,13 @@
 //! wide area puts the list beside the boxes and, if there is room, a table of all nine below. A
 //! narrow area puts the list below the boxes, and has no table.
 
+use faultlab_course::lessons::glossary::See;
+use faultlab_lessons::{COURSE, LESSONS};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::class_descriptions::{ClassDescription, DESCRIPTIONS, NESTED_CLASS_COUNT};
 use super::view::{BoxSize, draw_nested, draw_others};
-use crate::lessons::glossary::See;
-use crate::lessons::{COURSE, LESSONS};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, rows};

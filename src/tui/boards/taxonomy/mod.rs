@@ -15,14 +15,13 @@ mod view;
 pub(in crate::tui) use lesson_diagram::{draw_overview, overview_height};
 pub(in crate::tui) use tour::ClassTour;
 
+use faultlab_analysis::experiments::tolerance::{self, Cell, Strength};
+use faultlab_lab::Origin;
+use faultlab_protocols::faults::describe;
+
 use self::class_descriptions::{ClassDescription, DESCRIPTIONS, NESTED_CLASS_COUNT};
 use super::{BoardRequest, tolerance_cells};
-use crate::experiments::tolerance;
-use crate::experiments::tolerance::{Cell, Strength};
-use crate::faults::describe;
-use crate::lab::Origin;
-use crate::tui::input::command::Arrow;
-use crate::tui::input::command::Command;
+use crate::tui::input::command::{Arrow, Command};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::screen::Offer;

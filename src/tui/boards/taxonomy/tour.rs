@@ -3,15 +3,14 @@
 //! The tour is part of the *30-minute path*, a short route through the course. It reuses the
 //! taxonomy screen, without its table.
 
+use faultlab_course::lessons::course::player::StepCount;
+use faultlab_course::lessons::short_path::{PROGRESS_NAME, Stop};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{Taxonomy, class_index};
-use crate::lessons::course::player::StepCount;
-use crate::lessons::short_path::{PROGRESS_NAME, Stop};
 use crate::tui::boards::BoardRequest;
-use crate::tui::input::command::Arrow;
-use crate::tui::input::command::{CLASSES, Command, Scope};
+use crate::tui::input::command::{Arrow, CLASSES, Command, Scope};
 use crate::tui::page;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::footer::Footer;

@@ -17,6 +17,10 @@
 //! A narrow screen puts the panel below the classes. A narrow or short screen shows either the
 //! classes or the table, whichever has the focus.
 
+use faultlab_analysis::experiments::tolerance::Strength;
+use faultlab_course::lessons::glossary::See;
+use faultlab_protocols::faults::Variant;
+use faultlab_support::english;
 use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
@@ -25,13 +29,8 @@ use unicode_width::UnicodeWidthStr;
 
 use super::class_descriptions::{ClassDescription, DESCRIPTIONS, NESTED_CLASS_COUNT};
 use super::{Taxonomy, protocols};
-use crate::english;
-use crate::experiments::tolerance::Strength;
-use crate::faults::Variant;
-use crate::lessons::glossary::See;
-use crate::tui::boards;
 use crate::tui::boards::scrolling_table::Grid;
-use crate::tui::boards::tolerance_cells;
+use crate::tui::boards::{self, tolerance_cells};
 use crate::tui::input::command::Command;
 use crate::tui::input::fault_keys;
 use crate::tui::screen_context::{Context, builtin_content};
@@ -342,7 +341,7 @@ fn describe_class<'a>(
     prose.add_blank_row(4);
     add_key(context, prose, inject, "inject it into a live cluster");
     if let See::Lesson(name) = &description.term().see {
-        add_key(context, prose, Command::ClassLesson, &crate::lessons::label(name));
+        add_key(context, prose, Command::ClassLesson, &faultlab_course::lessons::label(name));
     }
     if let Some(name) = description.incident {
         let text = format!("replay {}", builtin_content::incident_title(name));

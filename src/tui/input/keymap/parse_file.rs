@@ -5,14 +5,14 @@
 
 use std::fmt;
 
+use faultlab_lab::parse::source_map;
+use faultlab_lab::parse::translate_ron_errors::did_you_mean;
 use ron::Value;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use super::key_names::parse;
 use super::{KEYMAP_MAX_BYTES, KeysError};
-use crate::lab::parse::source_map;
-use crate::lab::parse::translate_ron_errors::did_you_mean;
 use crate::tui::input::command::Command;
 use crate::tui::input::{Code, Key, Modifiers};
 

@@ -1,15 +1,16 @@
 //! The text of the recommended response, and of what is left to do after an incident.
 
+use faultlab_course::oncall::case::fault::{Fault, Kind, Location};
+use faultlab_course::oncall::case::situation::Situation;
+use faultlab_course::oncall::debrief::Debrief;
+use faultlab_course::oncall::follow_up::FollowUp;
+use faultlab_course::oncall::mitigation::{Action, Leftover};
+use faultlab_course::oncall::runbook::{Purpose, Step};
+use faultlab_course::oncall::system::NEW_VERSION;
+use faultlab_course::oncall::{Node, System};
+use faultlab_support::english;
+
 use super::{action, names, truth};
-use crate::english;
-use crate::oncall::case::fault::{Fault, Kind, Location};
-use crate::oncall::case::situation::Situation;
-use crate::oncall::debrief::Debrief;
-use crate::oncall::follow_up::FollowUp;
-use crate::oncall::mitigation::{Action, Leftover};
-use crate::oncall::runbook::{Purpose, Step};
-use crate::oncall::system::NEW_VERSION;
-use crate::oncall::{Node, System};
 
 /// One recommended step.
 #[derive(Clone, Debug)]

@@ -1,10 +1,11 @@
 //! Says why *bystanders* looked faulty. These are healthy instances whose metrics were much worse
 //! than those of their peer, the other instance of the same service.
 
+use faultlab_course::oncall::bystander::{Bystander, Bystanders, DB_CAPACITY, Reason, Symptom};
+use faultlab_course::oncall::{Node, System};
+use faultlab_support::english;
+
 use super::report::Wording;
-use crate::english;
-use crate::oncall::bystander::{Bystander, Bystanders, DB_CAPACITY, Reason, Symptom};
-use crate::oncall::{Node, System};
 
 /// Returns a long form about all bystanders, and a short one about the first.
 pub(super) fn of_faults(system: System, bystanders: &[Bystander]) -> Option<Wording> {

@@ -1,11 +1,12 @@
 //! The text of the debrief's evidence: a clause for each observation from a probe or the dashboard.
 
+use faultlab_course::oncall::System;
+use faultlab_course::oncall::evidence::Clue;
+use faultlab_course::oncall::observe::probe::MESSAGES;
+use faultlab_course::oncall::system::{NEW_VERSION, USUAL_RATE};
+use faultlab_support::english;
+
 use super::{latency, names, symptoms};
-use crate::english;
-use crate::oncall::System;
-use crate::oncall::evidence::Clue;
-use crate::oncall::observe::probe::MESSAGES;
-use crate::oncall::system::{NEW_VERSION, USUAL_RATE};
 
 #[expect(clippy::too_many_lines, reason = "it is a table with one sentence for each clue")]
 pub(super) fn clue(system: System, clue: &Clue) -> String {

@@ -5,17 +5,18 @@
 //! case. The lab also reports brief states, and those are left out if the case's evidence shows the
 //! opposite.
 
-use crate::english;
-use crate::lab::Names;
-use crate::lab::assessment::{Assessment, Error, properties};
-use crate::oncall::case::Answer;
-use crate::oncall::case::fault::MONITOR;
-use crate::oncall::case::situation::Situation;
-use crate::oncall::debrief::Debrief;
-use crate::oncall::evidence::Clue;
-use crate::oncall::{Class, Node};
-use crate::oracles::errors::{diverged_log, gray_failure};
-use crate::oracles::finding::{Finding, Subject};
+use faultlab_course::oncall::case::Answer;
+use faultlab_course::oncall::case::fault::MONITOR;
+use faultlab_course::oncall::case::situation::Situation;
+use faultlab_course::oncall::debrief::Debrief;
+use faultlab_course::oncall::evidence::Clue;
+use faultlab_course::oncall::{Class, Node};
+use faultlab_lab::Names;
+use faultlab_lab::assessment::{Assessment, Error, properties};
+use faultlab_protocols::oracles::errors::{diverged_log, gray_failure};
+use faultlab_protocols::oracles::finding::{Finding, Subject};
+use faultlab_support::english;
+
 use crate::tui::widgets::assessment_text;
 
 /// Describes at most as many errors as the case has faults.

@@ -1,10 +1,10 @@
 //! The text of the on-call screen's help, hints, warnings and refusals.
 
-use crate::oncall::case::number::CaseNumber;
-use crate::oncall::diagnosis::Lead;
-use crate::oncall::investigation::Refusal;
-use crate::oncall::risk::Risk;
-use crate::oncall::{Node, System};
+use faultlab_course::oncall::case::number::CaseNumber;
+use faultlab_course::oncall::diagnosis::Lead;
+use faultlab_course::oncall::investigation::Refusal;
+use faultlab_course::oncall::risk::Risk;
+use faultlab_course::oncall::{Node, System};
 
 /// The bad requests that one incident may cost. It only gives the harm a scale.
 pub(crate) const ERROR_BUDGET: u32 = 500;

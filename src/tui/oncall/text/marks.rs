@@ -2,12 +2,13 @@
 //!
 //! A diagnosis is also accepted if it names a *twin*: another fault that looks the same.
 
+use faultlab_course::oncall::case::Answer;
+use faultlab_course::oncall::debrief::Debrief;
+use faultlab_course::oncall::marks::{Mark, Marked, Reason};
+use faultlab_course::oncall::{Class, System};
+use faultlab_support::english;
+
 use super::{clues, diagnosis, names, truth};
-use crate::english;
-use crate::oncall::case::Answer;
-use crate::oncall::debrief::Debrief;
-use crate::oncall::marks::{Mark, Marked, Reason};
-use crate::oncall::{Class, System};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Grade {

@@ -26,12 +26,12 @@ pub(crate) use self::symptoms::titles;
 pub(super) use self::symptoms::{
     Step, banner, is_warning, log_message, paged, source, steps, time,
 };
-use crate::english;
-use crate::oncall::history::History;
-use crate::oncall::investigation::Diagnosis;
-use crate::oncall::mitigation::Action;
-use crate::oncall::{Class, Node, System};
-use crate::sim::Span;
+use faultlab_course::oncall::history::History;
+use faultlab_course::oncall::investigation::Diagnosis;
+use faultlab_course::oncall::mitigation::Action;
+use faultlab_course::oncall::{Class, Node, System};
+use faultlab_sim::Span;
+use faultlab_support::english;
 
 fn names(system: System, nodes: &[Node]) -> String {
     english::list(nodes.iter().map(|node| system.name(*node)), "and")

@@ -4,19 +4,20 @@
 //! it. It marks both, shows the evidence, and compares *reruns* of the incident with other
 //! responses.
 
+use faultlab_course::oncall::bystander::Bystanders;
+use faultlab_course::oncall::case::Answer;
+use faultlab_course::oncall::case::fault::Fault;
+use faultlab_course::oncall::case::number::CaseNumber;
+use faultlab_course::oncall::case::situation::Situation;
+use faultlab_course::oncall::debrief::Debrief;
+use faultlab_course::oncall::marks::Mark;
+use faultlab_course::oncall::{Class, System};
+use faultlab_support::english;
+
 use super::advice::{self, Advice, OpenItems};
 use super::marks::{self, Verdict};
 use super::reruns::{self, RerunLine};
 use super::{bystanders, clues, errors, response, truth};
-use crate::english;
-use crate::oncall::bystander::Bystanders;
-use crate::oncall::case::Answer;
-use crate::oncall::case::fault::Fault;
-use crate::oncall::case::number::CaseNumber;
-use crate::oncall::case::situation::Situation;
-use crate::oncall::debrief::Debrief;
-use crate::oncall::marks::Mark;
-use crate::oncall::{Class, System};
 
 /// The bad requests that background packet loss can cause in one case.
 const BACKGROUND_MAX: u32 = 7;

@@ -5,20 +5,20 @@
 //!
 //! In these texts, "the page" is the first alert, from which times are counted.
 
+use faultlab_course::oncall::System;
+use faultlab_course::oncall::case::fault::Fault;
+use faultlab_course::oncall::damage::Damage;
+use faultlab_course::oncall::debrief::{Debrief, WAITING};
+use faultlab_course::oncall::look_ahead::LOOK_AHEAD;
+use faultlab_course::oncall::mitigation::{Action, Leftover, includes};
+use faultlab_course::oncall::response::Flaw;
+use faultlab_course::oncall::scoring::{INCIDENT_LENGTH, NOISE};
+use faultlab_protocols::oracles::finding::format_exact;
+use faultlab_sim::Instant;
 use itertools::Itertools;
 
 use super::report::Wording;
 use super::{action, truth};
-use crate::oncall::System;
-use crate::oncall::case::fault::Fault;
-use crate::oncall::damage::Damage;
-use crate::oncall::debrief::{Debrief, WAITING};
-use crate::oncall::look_ahead::LOOK_AHEAD;
-use crate::oncall::mitigation::{Action, Leftover, includes};
-use crate::oncall::response::Flaw;
-use crate::oncall::scoring::{INCIDENT_LENGTH, NOISE};
-use crate::oracles::finding::format_exact;
-use crate::sim::Instant;
 
 /// The longest list of actions that labels the recommended response.
 const LABEL_MAX: usize = 30;

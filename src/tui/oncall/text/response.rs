@@ -4,19 +4,20 @@
 //! rerunning the incident: waiting, and the recommended steps. Its *cost* is the number of requests
 //! that were slow, failed or returned wrong data.
 
+use faultlab_course::oncall::case::fault::{Fault, Kind};
+use faultlab_course::oncall::case::situation::Situation;
+use faultlab_course::oncall::damage::Damage;
+use faultlab_course::oncall::debrief::{Debrief, WAITING};
+use faultlab_course::oncall::mitigation::{Action, Leftover, includes};
+use faultlab_course::oncall::observe::ledger::Stall;
+use faultlab_course::oncall::response::Flaw;
+use faultlab_course::oncall::runbook::Purpose;
+use faultlab_course::oncall::scoring::Outcome;
+use faultlab_course::oncall::{Node, System};
+use faultlab_support::english;
+
 use super::marks::{Grade, Verdict};
 use super::{action, names, truth};
-use crate::english;
-use crate::oncall::case::fault::{Fault, Kind};
-use crate::oncall::case::situation::Situation;
-use crate::oncall::damage::Damage;
-use crate::oncall::debrief::{Debrief, WAITING};
-use crate::oncall::mitigation::{Action, Leftover, includes};
-use crate::oncall::observe::ledger::Stall;
-use crate::oncall::response::Flaw;
-use crate::oncall::runbook::Purpose;
-use crate::oncall::scoring::Outcome;
-use crate::oncall::{Node, System};
 
 /// Marks the response with one word, which its worst flaw decides, and explains the mark. Returns
 /// `None` if nobody played the case.

@@ -2,21 +2,23 @@
 //!
 //! "The page" is the first alert, which called the learner. Times are counted from it.
 
+use faultlab_course::oncall::System;
+use faultlab_course::oncall::case::number::{CaseNumber, Level};
+use faultlab_course::oncall::investigation::{Dashboard, ProbeResult, STEPS};
+use faultlab_course::oncall::mitigation::{Action, SHEDDING_TIME, TimedAction};
+use faultlab_course::oncall::observe::probe::{
+    Comparison, Difference, MESSAGES, PeerPings, Pings, Reading, Responses,
+};
+use faultlab_course::oncall::observe::telemetry::{
+    Alert, Logged, Source, Tally, Telemetry, Traffic,
+};
+use faultlab_course::oncall::system::{NEW_VERSION, OLD_VERSION};
+use faultlab_protocols::oracles::finding::format_exact;
+use faultlab_sim::{CallFailure, Instant};
+use faultlab_support::english;
 use itertools::Itertools;
 
 use super::{action, latency, names};
-use crate::english;
-use crate::oncall::System;
-use crate::oncall::case::number::{CaseNumber, Level};
-use crate::oncall::investigation::{Dashboard, ProbeResult, STEPS};
-use crate::oncall::mitigation::{Action, SHEDDING_TIME, TimedAction};
-use crate::oncall::observe::probe::{
-    Comparison, Difference, MESSAGES, PeerPings, Pings, Reading, Responses,
-};
-use crate::oncall::observe::telemetry::{Alert, Logged, Source, Tally, Telemetry, Traffic};
-use crate::oncall::system::{NEW_VERSION, OLD_VERSION};
-use crate::oracles::finding::format_exact;
-use crate::sim::{CallFailure, Instant};
 
 /// Returns the titles of a case, longest first.
 pub(crate) fn titles(number: CaseNumber, is_exam: bool) -> [String; 4] {

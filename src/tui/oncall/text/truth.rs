@@ -1,14 +1,15 @@
 //! Describes the hidden faults, what cures them, and their *twins*: other faults that look the
 //! same on the dashboard.
 
+use faultlab_course::oncall::case::Answer;
+use faultlab_course::oncall::case::fault::{Fault, Kind, Location, REBOOT_TIME};
+use faultlab_course::oncall::case::situation::Situation;
+use faultlab_course::oncall::system::NEW_VERSION;
+use faultlab_course::oncall::{Class, System};
+use faultlab_protocols::oracles::finding::format_exact;
+use faultlab_support::english;
+
 use super::names;
-use crate::english;
-use crate::oncall::case::Answer;
-use crate::oncall::case::fault::{Fault, Kind, Location, REBOOT_TIME};
-use crate::oncall::case::situation::Situation;
-use crate::oncall::system::NEW_VERSION;
-use crate::oncall::{Class, System};
-use crate::oracles::finding::format_exact;
 
 /// Names a fault with an article: "a gray failure of n2".
 pub(super) fn name(system: System, fault: &Fault) -> String {

@@ -8,15 +8,16 @@
 //! - The `Assessment` is the present state of the run. Its fault, error and failure, called
 //!   *assessed* here, are those that the overview shows. They need not be those of the chain.
 
+use faultlab_analysis::causes::{Chain, Step, explain_pending_request};
+use faultlab_lab::assessment::{Assessment, Failure, FailureKind, Requests};
+use faultlab_lab::text::fault_descriptions;
+use faultlab_lab::text::fault_sequence::{FaultTitles, observed_titles, start_time};
+use faultlab_lab::{Fault, FaultStatus, Session};
+use faultlab_protocols::oracles::{Finding, Severity, display_names};
+use faultlab_sim::Instant;
+use faultlab_support::english;
+
 use super::no_failure;
-use crate::causes::{Chain, Step, explain_pending_request};
-use crate::english;
-use crate::lab::assessment::{Assessment, Failure, FailureKind, Requests};
-use crate::lab::text::fault_descriptions;
-use crate::lab::text::fault_sequence::{FaultTitles, observed_titles, start_time};
-use crate::lab::{Fault, FaultStatus, Session};
-use crate::oracles::{Finding, Severity, display_names};
-use crate::sim::Instant;
 use crate::tui::lab::Lab;
 use crate::tui::widgets::assessment_text;
 use crate::tui::widgets::theme::StyleRole;

@@ -5,9 +5,10 @@
 //! was violated. While `lab.analysis` is set, reruns are still confirming the chain. Further
 //! reruns, the *remedy search*, then look for a setting that fixes the failure.
 
+use faultlab_analysis::causes::{Chain, explain_pending_request};
+
 use super::GUTTER;
 use super::causal_chain_sections::{Section, sections};
-use crate::causes::{Chain, explain_pending_request};
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::remedy_search::NO_FIX;

@@ -4,17 +4,18 @@
 //! the sentence's moment. The sentence's `Exhibit` selects the chart. It shows either rates per
 //! second, or the run's faults, errors and failures as horizontal *lanes*.
 
+use faultlab_analysis::causes::Exhibit;
+use faultlab_course::lessons::course::picture::Chart;
+use faultlab_lab::Session;
+use faultlab_protocols::oracles::client_harm::Period;
+use faultlab_sim::{EventId, Instant, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
-use crate::causes::Exhibit;
-use crate::lab::Session;
-use crate::lessons::course::picture::Chart;
-use crate::oracles::client_harm::Period;
-use crate::sim::{EventId, Instant, Span};
 use crate::tui::input::command::PAGES;
 use crate::tui::lab::Lab;
-use crate::tui::lab::questions::{Evidence, Sentence};
+use crate::tui::lab::evidence::Evidence;
+use crate::tui::lab::questions::Sentence;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::{lane_chart, rate_chart};
 use crate::tui::screen_context::{Context, with_run_view};

@@ -14,14 +14,13 @@ mod details;
 mod evidence;
 mod no_failure;
 
+use faultlab_analysis::causes::Progress;
+use faultlab_analysis::narration::walkthrough::Link;
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::causes::Progress;
-use crate::english;
-use crate::narration::walkthrough::Link;
-use crate::tui::input::command::Command;
-use crate::tui::input::command::UP_DOWN;
+use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::lab::questions::Sentence;
 use crate::tui::lab::remedy_search::{NO_FIX, RemedySearch};
@@ -29,9 +28,9 @@ use crate::tui::screen_context::Context;
 use crate::tui::screen_context::footer::Footer;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::spans::{Spans, draw_rows};
+use crate::tui::widgets::scroll;
+use crate::tui::widgets::spans::{self, Spans, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{scroll, spans};
 
 /// The widest that the screen's content gets, in columns.
 const WIDTH_MAX: u16 = 140;
@@ -283,23 +282,23 @@ fn describe_fix(
 
 #[cfg(test)]
 mod tests {
+    use faultlab_lab::read_scenario;
+    use faultlab_lab::scenario::builtin;
+    use faultlab_sim::Span;
+
     use super::*;
-    use crate::lab::read_scenario;
-    use crate::lab::scenario::builtin;
-    use crate::sim::Span;
-    use crate::tui::app;
-    use crate::tui::app::draw;
     use crate::tui::app::state::State;
+    use crate::tui::app::{self, draw};
     use crate::tui::input::command::Arrow;
     use crate::tui::input::fault_keys::variant;
-    use crate::tui::screen_context::startup_options::{Options, Start};
+    use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 
     /// Opens a scenario and lets it run for some virtual seconds.
     fn opened(name: &str, seconds: u64) -> State {
         let text = builtin::find(name).expect("it comes with the program");
         let scenario = read_scenario(name, text).expect("it is good");
-        let start = Start::lab(scenario, 1, name);
-        let mut state = State::new(start, Options::default());
+        let start = StartScreen::lab(scenario, 1, name);
+        let mut state = State::new(start, StartupOptions::default());
         advance_secs(&mut state, seconds);
         state
     }
@@ -400,7 +399,7 @@ mod tests {
         assert!(search.best.is_some(), "{:?}", search.summary);
         app::perform(&mut state, Command::Remedy);
         let lab = state.lab.as_ref().expect("another run is open");
-        assert!(lab.running && lab.session().clock() == crate::sim::Instant::ZERO);
+        assert!(lab.running && lab.session().clock() == faultlab_sim::Instant::ZERO);
         assert_eq!(lab.session().scenario().faults.len(), 1, "the rerun has the same fault");
     }
 }

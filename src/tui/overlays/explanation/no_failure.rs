@@ -4,12 +4,13 @@
 //! noticed yet. So the text names the first caveat that applies. Only if there is none does it say
 //! that all requests have succeeded.
 
+use faultlab_analysis::causes::{Chain, explain_pending_request};
+use faultlab_analysis::narration::walkthrough::Verdict;
+use faultlab_lab::assessment::{Assessment, Error, Failure, FailureKind, Lane, Requests};
+use faultlab_protocols::oracles::finding::{format_exact, format_over_bound};
+use faultlab_protocols::oracles::{Finding, Severity};
+
 use super::causal_chain_sections::{Content, Event, timed_out_attempts};
-use crate::causes::{Chain, explain_pending_request};
-use crate::lab::assessment::{Assessment, Error, Failure, FailureKind, Lane, Requests};
-use crate::narration::walkthrough::Verdict;
-use crate::oracles::finding::{format_exact, format_over_bound};
-use crate::oracles::{Finding, Severity};
 use crate::tui::lab::Lab;
 use crate::tui::widgets::assessment_text;
 

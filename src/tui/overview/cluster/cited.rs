@@ -8,9 +8,10 @@
 //! short summary of the run. Correct values are drawn in `StyleRole::Leader`, and wrong ones in
 //! `StyleRole::Failure`.
 
-use crate::lab::Session;
-use crate::narration::walkthrough::{Citation, Served};
-use crate::sim::{Address, NodeSnapshot};
+use faultlab_analysis::narration::walkthrough::{Citation, Served};
+use faultlab_lab::Session;
+use faultlab_sim::{Address, NodeSnapshot};
+
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;

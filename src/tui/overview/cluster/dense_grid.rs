@@ -18,22 +18,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use faultlab_protocols::oracles::Subject;
+use faultlab_protocols::protocols::common::diagram::{Body, Diagram, Mark, Tone};
+use faultlab_sim::{Address, NodeSnapshot, ProcessState, Role};
 use ratatui::layout::Rect;
 
 use super::diagram::{Mode, Split};
 use super::partition::Partition;
 use super::zone_layout::{Layout, NAMED_WIDTH, Zone, node_slots, zones};
 use super::{Frame, diagram, fences, grid_traffic, unhealed_faults};
-use crate::lab::session::diagram::{Body, Diagram, Mark, Tone};
-use crate::oracles::Subject;
-use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::overview::RowAllocator;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::event_glyphs::are_equals;
 use crate::tui::widgets::paragraphs::{wrap_pieces, wrapped};
-use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::Spans;
+use crate::tui::widgets::spans::{self, Spans};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The least width at which a diagram can be beside the grid.

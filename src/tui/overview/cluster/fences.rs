@@ -6,12 +6,13 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::text::fault_descriptions::{failure_domain, names};
+use faultlab_protocols::faults::FaultSpec;
+use faultlab_sim::{Address, Rate};
+use faultlab_support::english;
+
 use super::partition::{OneWay, Partition, Passes};
 use super::{CardOf, clients, unhealed_faults};
-use crate::english;
-use crate::faults::FaultSpec;
-use crate::lab::text::fault_descriptions::{failure_domain, names};
-use crate::sim::{Address, Rate};
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::stage::{Cut, Fence, FenceKind, Stage};
 

@@ -6,12 +6,12 @@
 //! A `Packet` is a message as it is drawn. Its `from` and `to` are indices into `node_areas`, the
 //! screen area of each node. The picture is *still* while playback is paused or animations are off.
 
+use faultlab_sim::Address;
 use ratatui::layout::Rect;
 
 use super::Frame;
 use super::key_row::KeyRow;
 use super::packets::{ArrowBudget, Traffic};
-use crate::sim::Address;
 use crate::tui::widgets::stage::{self, Colours, Delivery, Packet};
 use crate::tui::widgets::theme::StyleRole;
 

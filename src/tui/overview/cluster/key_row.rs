@@ -8,16 +8,15 @@
 //! caller then fills in the other fields. If there is free space beneath a diagram, `draw_text_in`
 //! moves the notes and the sentence there. Finally, `draw` draws what is left.
 
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_support::english;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::{Frame, clients, outsiders, steps};
-use crate::english;
-use crate::narration::shots::Topic;
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::Spans;
+use crate::tui::widgets::spans::{self, Spans};
 use crate::tui::widgets::stage::{self, Packet};
 use crate::tui::widgets::theme::StyleRole;
 

@@ -3,13 +3,13 @@
 //! That screen has two pictures: a diagram of what each node believes, and the cluster with the
 //! messages that are waiting.
 
+use faultlab_protocols::protocols::common::diagram::{Body, Diagram};
+use faultlab_sim::Address;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
 
 use super::diagram::{Mode, curve, table};
 use super::{Frame, dense_grid, draw_cards_or_grid, draw_list};
-use crate::lab::session::diagram::{Body, Diagram};
-use crate::sim::Address;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::{Hit, ViewOptions};
 

@@ -14,13 +14,13 @@
 //! picture. All submodules draw through one `Frame`.
 
 mod cited;
-pub mod dense_grid;
+mod dense_grid;
 pub(crate) mod diagram;
 mod fences;
 mod grid_traffic;
 mod key_row;
 pub(in crate::tui) mod manual;
-pub mod node_box;
+mod node_box;
 mod outsiders;
 mod packets;
 mod partition;
@@ -34,6 +34,9 @@ mod zone_layout;
 
 use diagram::Mode;
 pub(super) use diagram::min_height as min_diagram_height;
+use faultlab_lab::{Fault, FaultStatus, Session};
+use faultlab_protocols::protocols::common::diagram::Diagram;
+use faultlab_sim::{Address, Instant, WorldSnapshot};
 use key_row::KeyRow;
 use node_box::NodeCards;
 pub(super) use partition::Partition;
@@ -42,10 +45,6 @@ use ratatui::layout::Rect;
 
 use super::RowAllocator;
 use super::summary::RunSummary;
-
-use crate::lab::session::diagram::Diagram;
-use crate::lab::{Fault, FaultStatus, Session};
-use crate::sim::{Address, Instant, WorldSnapshot};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::stage::Stage;

@@ -5,24 +5,23 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::Fault;
+use faultlab_lab::assessment::{FaultEffect, properties};
+use faultlab_lab::session::outage_or_gray_failure::is_plain_outage;
+use faultlab_protocols::faults::{self, FaultSpec};
+use faultlab_protocols::oracles::errors::{false_alarm, gray_failure};
+use faultlab_protocols::oracles::{Finding, Operation, Subject};
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{Address, EventKind, Op};
+use faultlab_support::english;
 use ratatui::layout::Size;
 
 use super::cited::{self, ClientLine};
 use super::{clients, unhealed_faults};
-use crate::english;
-use crate::faults::{self, FaultSpec};
-use crate::lab::Fault;
-use crate::lab::assessment::{FaultEffect, properties};
-use crate::lab::session::outage_or_gray_failure::is_plain_outage;
-use crate::narration::shots::Topic;
-use crate::oracles::errors::{false_alarm, gray_failure};
-use crate::oracles::{Finding, Operation, Subject};
-use crate::sim::{Address, EventKind, Op};
 use crate::tui::overview::client_status::{self, shown_request};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::canvas::BorderStyle;
-use crate::tui::widgets::spans;
-use crate::tui::widgets::spans::Spans;
+use crate::tui::widgets::spans::{self, Spans};
 use crate::tui::widgets::stage::Card;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -6,7 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::sim::Address;
+use faultlab_sim::Address;
+
 use crate::tui::views::view_inputs::RunView;
 
 /// The links between nodes that drop every message, grouped as far as they form walls.

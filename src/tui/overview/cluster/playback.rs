@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use crate::sim::{Instant, Span};
+use faultlab_sim::{Instant, Span};
 
 /// The least real time that a message takes to cross the screen, in microseconds.
 pub(crate) const CROSSING_US: u64 = 300_000;

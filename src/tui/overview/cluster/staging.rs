@@ -7,6 +7,7 @@
 
 use std::mem;
 
+use faultlab_sim::{Address, EventId, NodeSnapshot};
 use ratatui::layout::{Rect, Size};
 
 use super::key_row::KeyRow;
@@ -14,7 +15,6 @@ use super::outsiders::{self, ClientsCard, MonitorReport};
 use super::packets::{ArrowBudget, Traffic};
 use super::seating::Plan;
 use super::{Frame, draw_list, fences};
-use crate::sim::{Address, EventId, NodeSnapshot};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 use crate::tui::widgets::stage::{Card, Drawing, Packet, Stage};
 

@@ -7,11 +7,12 @@
 //! A `Shot` is the lab's plan for showing one topic, and each of its steps is the messages of one
 //! kind. The row only grows until the topic changes, so it can be read while the messages move.
 
+use faultlab_analysis::narration::shots::{Shot, Step};
+use faultlab_lab::text::fault_descriptions::names;
+use faultlab_sim::{Address, Instant};
+use faultlab_support::english;
+
 use super::node_box::{BarStyle, draining_bar};
-use crate::english;
-use crate::lab::text::fault_descriptions::names;
-use crate::narration::shots::{Shot, Step};
-use crate::sim::{Address, Instant};
 use crate::tui::overview::summary::{RunSummary, request_history};
 use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;

@@ -2,15 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::{End, travelling};
+use faultlab_lab::{RunCommand, Scenario, Session};
+use faultlab_protocols::faults::Target;
+use faultlab_protocols::faults::classes::partition::SPLIT;
+use faultlab_sim::rng::mix;
+use faultlab_sim::{Address, EventId, Instant, Span};
+
 use super::packets::motion::Motion;
 use super::partition::{OneWay, Partition, Passes};
 use super::playback::Playback;
-use crate::faults::Target;
-use crate::faults::classes::partition::SPLIT;
-use crate::lab::trace_queries::pair_sends_and_deliveries::{End, travelling};
-use crate::lab::{RunCommand, Scenario, Session};
-use crate::sim::rng::mix;
-use crate::sim::{Address, EventId, Instant, Span};
 use crate::tui::screen_context::startup_options::first_run;
 use crate::tui::views::view_inputs::RunView;
 

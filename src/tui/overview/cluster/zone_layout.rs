@@ -3,10 +3,9 @@
 //! Each node gets a *cell*, a rectangle that is as large as the area allows. Its glyph and name
 //! take only the start of the cell, and the rest is room for messages.
 
+use faultlab_sim::collections::SmallMap;
+use faultlab_sim::{Domain, WorldSnapshot};
 use ratatui::layout::{Rect, Size};
-
-use crate::sim::collections::SmallMap;
-use crate::sim::{Domain, WorldSnapshot};
 
 /// The sizes that a node's cell can have, largest first.
 const CELL_SIZES: [Size; 14] = [

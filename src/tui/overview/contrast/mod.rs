@@ -6,6 +6,12 @@
 
 pub(crate) mod results;
 
+use faultlab_analysis::narration::walkthrough::{Moment, Outcome, Verdict, wording};
+use faultlab_lab::Names;
+use faultlab_lab::assessment::{AssessedFault, Assessment, State};
+use faultlab_lab::text::fault_descriptions::names;
+use faultlab_sim::FaultId;
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -16,12 +22,6 @@ use super::side_by_side::{self, Lane};
 use super::summary::RunSummary;
 use super::wordings::put_fitting;
 use super::{Controls, RowAllocator, footer, header, inside_margins, lane_chart, request_totals};
-use crate::english;
-use crate::lab::Names;
-use crate::lab::assessment::{AssessedFault, Assessment, State};
-use crate::lab::text::fault_descriptions::names;
-use crate::narration::walkthrough::{Moment, Outcome, Verdict, wording};
-use crate::sim::FaultId;
 use crate::tui::views::view_inputs::{Hit, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::cells;

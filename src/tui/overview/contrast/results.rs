@@ -3,12 +3,12 @@
 //! If the comparison adds or removes a *defence*, such as a circuit breaker, the lines give the
 //! measurement that the defence is meant to improve. Otherwise they give each run's verdict.
 
-use crate::english;
-use crate::lab::assessment::Assessment;
-use crate::lab::session::request_log::Counts;
-use crate::narration::lab_experiments::Comparison;
-use crate::narration::walkthrough::{Outcome, Reading, Verdict, wording};
-use crate::oracles::client_harm::Harm;
+use faultlab_analysis::narration::lab_experiments::Comparison;
+use faultlab_analysis::narration::walkthrough::{Outcome, Reading, Verdict, wording};
+use faultlab_lab::assessment::Assessment;
+use faultlab_lab::session::request_log::Counts;
+use faultlab_protocols::oracles::client_harm::Harm;
+use faultlab_support::english;
 
 /// Minimum number of additional failed or slow requests that counts as the price of a defence.
 const INCREASE_MIN: u64 = 10;

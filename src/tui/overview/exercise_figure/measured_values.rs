@@ -1,13 +1,12 @@
 //! Draws the measurements in an exercise figure, such as a count of failed requests. The first is
 //! shown in large block digits if there is room.
 
+use faultlab_course::lessons::tutor::diagrams_and_metrics::{MetricReading, MetricValue};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use crate::lessons::tutor::diagrams_and_metrics::{MetricReading, MetricValue};
-use crate::tui::widgets::big_text;
-use crate::tui::widgets::big_text::Size;
+use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::{StyleRole, Theme};

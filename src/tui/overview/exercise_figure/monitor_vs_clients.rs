@@ -11,13 +11,13 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use faultlab_lab::MilestoneEvent;
+use faultlab_lab::session::request_log::Status;
+use faultlab_lab::text::fault_descriptions::names;
+use faultlab_protocols::oracles::client_harm::Period;
+use faultlab_sim::{Address, Instant};
 use ratatui::layout::Rect;
 
-use crate::lab::MilestoneEvent;
-use crate::lab::session::request_log::Status;
-use crate::lab::text::fault_descriptions::names;
-use crate::oracles::client_harm::Period;
-use crate::sim::{Address, Instant};
 use crate::tui::overview::client_status::Alarms;
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::canvas::Canvas;

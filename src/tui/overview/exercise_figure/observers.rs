@@ -5,10 +5,10 @@
 //!
 //! An *observer* is a node, client or monitor whose knowledge is shown. `members` lists them.
 
+use faultlab_sim::{Address, NodeSnapshot};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::sim::{Address, NodeSnapshot};
 use crate::tui::overview::observer_view::{self, Observations};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};

@@ -4,11 +4,11 @@
 //! n1 leader    queue ████████······ 40
 //! ```
 
+use faultlab_lab::session::backlogs::BACKLOG_MIN;
+use faultlab_sim::{Address, NodeSnapshot, ProcessState};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lab::assessment::BACKLOG_MIN;
-use crate::sim::{Address, NodeSnapshot, ProcessState};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;

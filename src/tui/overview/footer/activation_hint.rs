@@ -1,12 +1,13 @@
 //! The footer's suggestion for a latent fault, which is one that has had no effect yet: the keys
 //! that would activate it.
 
+use faultlab_lab::what_if::trigger::Trigger;
+use faultlab_protocols::faults::Target;
+use faultlab_protocols::faults::classes::crash_recovery;
+use faultlab_sim::{Address, FaultId};
+
 use super::next_step_hint::Next;
 use super::{CRASH_RECOVERY_DIGIT, CRASH_STOP_DIGIT};
-use crate::faults::Target;
-use crate::faults::classes::crash_recovery;
-use crate::lab::what_if::trigger::Trigger;
-use crate::sim::{Address, FaultId};
 use crate::tui::input::command::Command;
 use crate::tui::input::keymap::Keymap;
 

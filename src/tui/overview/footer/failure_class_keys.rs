@@ -1,7 +1,8 @@
 //! The footer bar that lists the nine failure classes, each with the key that injects it.
 
-use crate::faults;
-use crate::lab::{Fault, FaultStatus};
+use faultlab_lab::{Fault, FaultStatus};
+use faultlab_protocols::faults;
+
 use crate::tui::input::command::Command;
 use crate::tui::input::fault_keys;
 use crate::tui::input::keymap::Keymap;

@@ -6,9 +6,10 @@
 
 pub(crate) mod activation_hint;
 pub(crate) mod failure_class_keys;
-pub mod next_step_hint;
+pub(crate) mod next_step_hint;
 mod untried_class;
 
+use faultlab_lab::{Fault, FaultStatus};
 use next_step_hint::Next;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -16,7 +17,6 @@ use unicode_width::UnicodeWidthStr;
 
 use super::summary::RunSummary;
 use super::{Controls, Picture, RowAllocator};
-use crate::lab::{Fault, FaultStatus};
 use crate::tui::input::command::Command;
 use crate::tui::views::timeline;
 use crate::tui::views::view_inputs::ViewOptions;

@@ -8,18 +8,18 @@
 //! `with_tour` is the entry point, and `read` chooses the suggestion outside the tour. Throughout,
 //! `selected` is the target that the next fault would hit.
 
+use faultlab_analysis::narration::lab_experiments::{Comparison, LabExperiment};
+use faultlab_lab::Origin;
+use faultlab_lab::assessment::{AssessedFault, State};
+use faultlab_lab::incidents::Repair;
+use faultlab_lab::text::statements::stale_leader_question;
+use faultlab_protocols::faults::{self, Target};
+use faultlab_protocols::oracles::{Finding, Subject};
+use faultlab_sim::FaultId;
+use faultlab_support::english;
+
 use super::activation_hint::{self, Advice};
 use super::untried_class::{self, opens_menu};
-use crate::english;
-use crate::faults;
-use crate::faults::Target;
-use crate::incidents::Repair;
-use crate::lab::Origin;
-use crate::lab::assessment::{AssessedFault, State};
-use crate::lab::text::statements::stale_leader_question;
-use crate::narration::lab_experiments::{Comparison, LabExperiment};
-use crate::oracles::{Finding, Subject};
-use crate::sim::FaultId;
 use crate::tui::input::command::Command;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::overview::is_service_graph;

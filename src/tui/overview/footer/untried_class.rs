@@ -4,11 +4,12 @@
 //! A class is identified by the digit of the key that injects it. `selected` is the target that the
 //! next fault would hit.
 
+use faultlab_lab::Session;
+use faultlab_protocols::faults::classes::gray;
+use faultlab_protocols::faults::{self, Target};
+
 use super::next_step_hint::Next;
 use super::{CORRELATED_DIGIT, CRASH_RECOVERY_DIGIT, CRASH_STOP_DIGIT};
-use crate::faults::classes::gray;
-use crate::faults::{self, Target};
-use crate::lab::Session;
 use crate::tui::input::command::Command;
 use crate::tui::input::fault_keys;
 use crate::tui::overview::is_service_graph;
@@ -129,8 +130,9 @@ pub(super) fn opens_menu(digit: char, session: &Session) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use faultlab_protocols::faults::FAULTS;
+
     use super::*;
-    use crate::faults::FAULTS;
 
     #[test]
     fn each_class_is_asked_about_once() {

@@ -10,21 +10,24 @@
 //! one property, `summary.subject` holds the one that the lab has chosen to explain, and
 //! `in_place_of` substitutes it, so that all screens name the same finding.
 
+use faultlab_lab::assessment::{
+    AssessedFault, Assessment, FaultEffect, State, Symptom, properties,
+};
+use faultlab_lab::session::fault_log::Failover;
+use faultlab_lab::text::{fault_descriptions, findings};
+use faultlab_protocols::oracles::Finding;
+use faultlab_protocols::oracles::errors::gray_failure;
+use faultlab_protocols::oracles::failures::windowed_slos::{SERVED, SLOWDOWN_KIND, WHOLE};
+use faultlab_protocols::oracles::progress::{consensus_progress, metastable};
+use faultlab_sim::Role;
+use faultlab_sim::event_and_timer_text::format_duration;
+use faultlab_support::english;
+
 use super::sentences::{self, client_impact, latest_fault};
 use super::{service_graph, topic};
-use crate::english;
-use crate::lab::assessment::{AssessedFault, Assessment, FaultEffect, State, Symptom, properties};
-use crate::lab::session::fault_log::Failover;
-use crate::lab::text::{fault_descriptions, findings};
-use crate::oracles::Finding;
-use crate::oracles::errors::gray_failure;
-use crate::oracles::failures::windowed_slos::{SERVED, SLOWDOWN_KIND, WHOLE};
-use crate::oracles::progress::{consensus_progress, metastable};
-use crate::sim::Role;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::summary::quorum_counts::{self, Votes};
 use crate::tui::widgets::assessment_text;
-use crate::tui::widgets::event_glyphs::format_duration;
 
 const NO_SENTENCES: [String; 2] = [String::new(), String::new()];
 
@@ -177,7 +180,7 @@ fn gets_only_general_meaning(summary: &RunSummary<'_>, finding: &Finding) -> boo
 
 /// Says what an oracle has found in this run.
 fn describe_finding(assessment: &Assessment<'_>, finding: &Finding) -> String {
-    english::sentence(&fault_descriptions::headline(&assessment.session.evidence(finding)))
+    english::sentence(&findings::headline(&assessment.session.evidence(finding)))
 }
 
 /// Says what a violation of the finding's property means in general.

@@ -14,10 +14,11 @@ pub(in crate::tui) mod topic;
 pub(super) mod verdict_words;
 pub(super) mod walkthrough;
 
+use faultlab_lab::assessment::{Assessment, State, properties};
+use faultlab_lab::text::fault_descriptions;
+use faultlab_protocols::oracles::{Finding, Severity};
+
 use super::summary::RunSummary;
-use crate::lab::assessment::{Assessment, State, properties};
-use crate::lab::text::fault_descriptions;
-use crate::oracles::{Finding, Severity};
 use crate::tui::widgets::theme::StyleRole;
 
 /// A short status in large letters, such as "NO LEADER", and the two sentences that explain it.
@@ -185,8 +186,9 @@ fn style(assessment: &Assessment<'_>) -> StyleRole {
 #[cfg(test)]
 mod tests {
 
-    use crate::english;
-    use crate::oracles::CATALOGUE;
+    use faultlab_protocols::oracles::CATALOGUE;
+    use faultlab_support::english;
+
     use crate::tui::widgets::big_text::{Size, width};
 
     #[test]

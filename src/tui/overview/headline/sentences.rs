@@ -5,17 +5,18 @@
 //! The *assessed fault* is the one that was last injected or repaired. The *SLO* is the latency
 //! within which a request should be answered.
 
+use faultlab_lab::FaultStatus;
+use faultlab_lab::assessment::{Assessment, FailureKind, Symptom};
+use faultlab_lab::text::fault_descriptions;
+use faultlab_protocols::faults::{self, FaultSpec};
+use faultlab_protocols::oracles::finding::{format_exact, format_over_bound};
+use faultlab_sim::event_and_timer_text::format_duration;
+use faultlab_sim::{Instant, Span};
+use faultlab_support::english;
+
 use super::service_graph;
-use crate::english;
-use crate::faults;
-use crate::faults::FaultSpec;
-use crate::lab::FaultStatus;
-use crate::lab::assessment::{Assessment, FailureKind, Symptom};
-use crate::lab::text::fault_descriptions;
-use crate::sim::{Instant, Span};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::assessment_text;
-use crate::tui::widgets::event_glyphs::{format_duration, format_exact, format_over_bound};
 
 /// Describes what the assessed fault did and, if the run is paused, how long ago.
 pub(super) fn latest_fault(summary: &RunSummary<'_>) -> Option<String> {

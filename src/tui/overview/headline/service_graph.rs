@@ -1,11 +1,12 @@
 //! The headline's sentences for a service graph. They come from the measured service levels, so
 //! they agree with the service level table and `faultlab run`.
 
-use crate::english;
-use crate::lab::assessment::{Assessment, Levels};
-use crate::lab::service_levels::RequestGroup;
-use crate::lab::text::service_levels as text;
-use crate::oracles::finding::format_rounded;
+use faultlab_lab::assessment::{Assessment, Levels};
+use faultlab_lab::scenario::slo::RequestGroup;
+use faultlab_lab::text::service_levels as text;
+use faultlab_protocols::oracles::finding::format_rounded;
+use faultlab_support::english;
+
 use crate::tui::overview::summary::RunSummary;
 
 /// Returns a sentence about the first SLO that the run has missed, or an empty string.

@@ -5,15 +5,17 @@
 //! `Report` of the topic's progress: "c1's write to k2 succeeded." The reports come from the
 //! `Shot`, which is the lab's plan for showing the topic.
 
+use faultlab_analysis::narration::shots::{Report, Shot, TurningPointKind};
+use faultlab_lab::text::fault_descriptions::names;
+use faultlab_lab::trace_queries::topics;
+use faultlab_protocols::oracles::Finding;
+use faultlab_protocols::protocols::common::diagram::{Body, FalseValue, Tone};
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::event_and_timer_text::{short_serial, timer_title};
+use faultlab_sim::{Address, Op, Outcome};
+use faultlab_support::english;
+
 use super::Headline;
-use crate::english;
-use crate::lab::session::diagram::{Body, FalseValue, Tone};
-use crate::lab::text::fault_descriptions::names;
-use crate::lab::trace_queries::topics;
-use crate::narration::shots::{Report, Shot, Topic, TurningPointKind};
-use crate::oracles::Finding;
-use crate::sim::event_and_timer_text::{short_serial, timer_title};
-use crate::sim::{Address, Op, Outcome};
 use crate::tui::overview::focus::{Focus, Narration};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::theme::StyleRole;

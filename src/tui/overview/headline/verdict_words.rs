@@ -5,10 +5,11 @@
 //! NO QUORUM, is kept. One that only says how well requests are served, such as HEALTHY,
 //! may be replaced: by `interim_word` during the steps, and by `verdict_word` after them.
 
+use faultlab_analysis::narration::walkthrough::{Outcome, Verdict};
+use faultlab_lab::assessment::{Assessment, FaultEffect, State};
+use faultlab_lab::text::fault_descriptions;
+
 use super::StyledWord;
-use crate::lab::assessment::{Assessment, FaultEffect, State};
-use crate::lab::text::fault_descriptions;
-use crate::narration::walkthrough::{Outcome, Verdict};
 use crate::tui::widgets::theme::StyleRole;
 
 const GOOD_NEWS: StyleRole = StyleRole::Leader;

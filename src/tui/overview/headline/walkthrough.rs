@@ -10,14 +10,15 @@
 //!
 //! `verdict_words` chooses those words.
 
+use faultlab_analysis::narration::walkthrough::{Outcome, Verdict, Walkthrough, wording};
+use faultlab_lab::assessment::{Assessment, FaultChange, State};
+use faultlab_lab::text::fault_descriptions;
+use faultlab_protocols::faults;
+use faultlab_support::english;
+
 use super::explanation::with_time;
 use super::verdict_words::{has_failed_over, interim_word, is_only_degraded, verdict_word};
 use super::{Headline, StyledWord};
-use crate::english;
-use crate::faults;
-use crate::lab::assessment::{Assessment, State};
-use crate::lab::text::fault_descriptions;
-use crate::narration::walkthrough::{FaultChange, Outcome, Verdict, Walkthrough, wording};
 use crate::tui::overview::focus::{Narration, Progress};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::theme::StyleRole;

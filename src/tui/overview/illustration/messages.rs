@@ -6,13 +6,13 @@
 use std::collections::BTreeMap;
 use std::iter;
 
+use faultlab_lab::trace_queries::exchanges::DiagramEntry;
+use faultlab_lab::trace_queries::node_states::StateHistory;
+use faultlab_lab::trace_queries::standing::NodeRole;
+use faultlab_lab::{Seek, Session};
+use faultlab_sim::{Address, EventId};
 use ratatui::layout::Rect;
 
-use crate::lab::trace_queries::exchanges::DiagramEntry;
-use crate::lab::trace_queries::node_states::StateHistory;
-use crate::lab::trace_queries::standing::NodeRole;
-use crate::lab::{Seek, Session};
-use crate::sim::{Address, EventId};
 use crate::tui::views::lifelines;
 use crate::tui::views::message_chart::Chart;
 use crate::tui::widgets::canvas::Canvas;

@@ -12,13 +12,13 @@ mod still;
 pub(crate) use messages::Diagram;
 pub(crate) use still::Still;
 
-use crate::lab::Session;
-use crate::lab::text::values::ValueNames;
-use crate::lab::trace_queries::excerpt::{Excerpt, Extent};
-use crate::lab::trace_queries::topics;
-use crate::narration::shots::Topic;
-use crate::narration::walkthrough::{Fact, KeyEvent, Moment};
-use crate::sim::{DecisionKind, EventId};
+use faultlab_analysis::narration::walkthrough::{Fact, KeyEvent, Moment};
+use faultlab_lab::Session;
+use faultlab_lab::text::values::ValueNames;
+use faultlab_lab::trace_queries::excerpt::{Excerpt, Extent};
+use faultlab_lab::trace_queries::topics;
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{DecisionKind, EventId};
 
 #[derive(Debug)]
 pub(crate) enum Illustration {

@@ -4,15 +4,15 @@
 //! protocol's `Diagram` of that topic, such as a table of votes. The caller draws a caption that
 //! describes the moment.
 
+use faultlab_analysis::narration::walkthrough::{KeyEvent, Moment};
+use faultlab_lab::trace_queries::topics;
+use faultlab_lab::{Seek, Session};
+use faultlab_protocols::protocols::common::diagram::Diagram;
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{Address, EventId};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lab::session::diagram::Diagram;
-use crate::lab::trace_queries::topics;
-use crate::lab::{Seek, Session};
-use crate::narration::shots::Topic;
-use crate::narration::walkthrough::{KeyEvent, Moment};
-use crate::sim::{Address, EventId};
 use crate::tui::overview::draw_topology;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::{RunView, Selection, ViewOptions};

@@ -6,14 +6,14 @@
 //!
 //! Each function returns alternative wordings, longest first. The chart draws the first that fits.
 
+use faultlab_analysis::causes::attribution::{Blame, Blames, Effect, RequestHarm, Share};
+use faultlab_lab::assessment::properties;
+use faultlab_lab::session::request_log::Counts;
+use faultlab_protocols::oracles::display_names;
+use faultlab_sim::FaultId;
+use faultlab_support::english;
 use itertools::Itertools;
 
-use crate::causes::attribution::{Blame, Blames, Effect, RequestHarm, Share};
-use crate::english;
-use crate::lab::assessment::properties;
-use crate::lab::session::request_log::Counts;
-use crate::oracles::display_names;
-use crate::sim::FaultId;
 use crate::tui::widgets::assessment_text::class_title;
 
 /// Returns the wordings for one fault. `counts` are the request counts that the chart shows.

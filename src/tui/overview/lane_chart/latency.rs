@@ -5,12 +5,13 @@
 
 use std::cmp::Ordering;
 
+use faultlab_lab::assessment::Assessment;
+use faultlab_protocols::oracles::finding::{format_exact, format_over_bound};
+use faultlab_sim::Span;
+use faultlab_sim::event_and_timer_text::format_duration;
 use ratatui::layout::Rect;
 
 use super::Painter;
-use crate::lab::assessment::Assessment;
-use crate::sim::Span;
-use crate::tui::widgets::event_glyphs::{format_duration, format_exact, format_over_bound};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The latencies in the period of the time axis.

@@ -15,16 +15,15 @@ mod fault_notes;
 mod latency;
 pub(crate) mod rows;
 
+use faultlab_lab::assessment::Bar;
+use faultlab_lab::{Session, incidents};
+use faultlab_sim::{Instant, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use rows::Row;
 
 use super::RowAllocator;
 use super::summary::RunSummary;
-use crate::incidents;
-use crate::lab::Session;
-use crate::lab::assessment::Bar;
-use crate::sim::{Instant, Span};
 use crate::tui::views::time_axis::Axis;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;

@@ -11,21 +11,21 @@
 //! than rows, some of them share a row. When two runs are compared, the chart leaves out what
 //! happened before `summary.since`.
 
+use faultlab_analysis::causes::attribution::Blame;
+use faultlab_lab::FaultStatus;
+use faultlab_lab::assessment::{
+    AssessedFault, Bar, Error, ErrorKind, Failure, FailureKind, Lane, properties,
+};
+use faultlab_lab::session::request_log::Counts;
+use faultlab_lab::text::fault_descriptions::{fault_name, names};
+use faultlab_protocols::faults;
+use faultlab_protocols::oracles::Finding;
+use faultlab_protocols::oracles::display_names::{self, FailureClass};
+use faultlab_sim::{EventId, FaultId, Instant};
+use faultlab_support::english;
 use itertools::Itertools;
 
 use super::fault_notes;
-use crate::causes::attribution::Blame;
-use crate::english;
-use crate::faults;
-use crate::lab::FaultStatus;
-use crate::lab::assessment::{
-    AssessedFault, Bar, Error, ErrorKind, Failure, FailureKind, Lane, properties,
-};
-use crate::lab::session::request_log::Counts;
-use crate::lab::text::fault_descriptions::{fault_name, names};
-use crate::oracles::Finding;
-use crate::oracles::display_names::{self, FailureClass};
-use crate::sim::{EventId, FaultId, Instant};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::assessment_text;
 use crate::tui::widgets::event_glyphs::planned;

@@ -4,6 +4,7 @@
 //! at a faulty callee. Each label is a `Line` of alternative *wordings*, of which the longest that
 //! fits is drawn.
 
+use faultlab_lab::text::service_events::failure_reason;
 use itertools::Itertools;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -11,7 +12,6 @@ use unicode_width::UnicodeWidthStr;
 use super::layout::Route;
 use super::service_and_edge_health::{Edge, GraphState, Usage};
 use super::service_box::{Line, percent, rate_line};
-use crate::lab::text::service_events::failure_reason;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 

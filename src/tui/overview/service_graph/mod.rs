@@ -18,6 +18,9 @@ mod stacking;
 mod tracks;
 
 use edge_glyphs::Emphasis;
+use faultlab_lab::trace_queries::service_traffic::Flow;
+use faultlab_lab::{Fault, FaultStatus, Session};
+use faultlab_sim::Address;
 use layout::Route;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -26,9 +29,6 @@ use service_and_edge_health::{Edge, GraphState};
 
 use super::RowAllocator;
 use super::summary::RunSummary;
-use crate::lab::trace_queries::service_traffic::Flow;
-use crate::lab::{Fault, FaultStatus, Session};
-use crate::sim::Address;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;

@@ -9,11 +9,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::lab::FaultStatus;
-use crate::lab::session::track_service_calls::{CallStats, Counts, Phase};
-use crate::lab::text::fault_descriptions;
-use crate::lab::trace_queries::service_traffic::{Flow, out_of_rotation};
-use crate::sim::{Address, CallFailure, ProcessState, Utilisation};
+use faultlab_lab::FaultStatus;
+use faultlab_lab::session::track_service_calls::{CallStats, Counts, Phase};
+use faultlab_lab::text::fault_descriptions;
+use faultlab_lab::trace_queries::service_traffic::{Flow, out_of_rotation};
+use faultlab_sim::{Address, CallFailure, ProcessState, Utilisation};
+
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::RunView;
 

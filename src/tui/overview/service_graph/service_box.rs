@@ -12,11 +12,11 @@
 //! └───────────────┘   a fault is named in the bottom border
 //! ```
 
+use faultlab_support::english;
 use ratatui::layout::{Margin, Rect, Size};
 use unicode_width::UnicodeWidthStr;
 
 use super::service_and_edge_health::{Instance, InstanceStatus, Service, Usage};
-use crate::english;
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::StyleRole;

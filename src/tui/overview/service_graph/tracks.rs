@@ -12,8 +12,9 @@
 
 use std::ops::RangeInclusive;
 
+use faultlab_sim::collections::SmallMap;
+
 use super::assign_columns::ColumnItem;
-use crate::sim::collections::SmallMap;
 
 /// The part of one caller's branching line that lies in the gap between two adjacent columns.
 #[derive(Clone, Debug, Default)]

@@ -5,12 +5,13 @@
 //! The error rate is above the latency, and the time axis is beneath both. Each plot has its name
 //! and its peak on the left, and is scaled to that peak.
 
+use faultlab_lab::scenario::slo::RequestGroup;
+use faultlab_lab::service_levels::{ServiceLevels, Stats};
+use faultlab_protocols::oracles::finding::format_rounded;
+use faultlab_sim::{Instant, Span};
 use ratatui::layout::Rect;
 use ratatui::widgets::{Sparkline, Widget};
 
-use crate::lab::service_levels::{RequestGroup, ServiceLevels, Stats};
-use crate::oracles::finding::format_rounded;
-use crate::sim::{Instant, Span};
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;

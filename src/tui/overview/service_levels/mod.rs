@@ -10,16 +10,16 @@
 mod chart;
 mod table;
 
+use faultlab_lab::assessment::Levels;
+use faultlab_lab::service_levels::{GroupServiceLevel, Stats, Status};
+use faultlab_lab::text::service_levels as text;
+use faultlab_protocols::oracles::finding::format_rounded;
+use faultlab_sim::Span;
 use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::RowAllocator;
-use crate::lab::assessment::Levels;
-use crate::lab::service_levels::{GroupServiceLevel, Stats, Status};
-use crate::lab::text::service_levels as text;
-use crate::oracles::finding::format_rounded;
-use crate::sim::Span;
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;

@@ -3,14 +3,14 @@
 //! The columns are the group's name, its success rate and latencies for each period (before, during
 //! and after the fault), and its time to recover. A narrow screen gets a shorter form of them.
 
+use faultlab_lab::assessment::Levels;
+use faultlab_lab::service_levels::{GroupServiceLevel, Recovery, Stats};
+use faultlab_lab::text::service_levels as text;
+use faultlab_protocols::oracles::finding::format_rounded;
+use faultlab_sim::Span;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use crate::lab::assessment::Levels;
-use crate::lab::service_levels::{GroupServiceLevel, Recovery, Stats};
-use crate::lab::text::service_levels as text;
-use crate::oracles::finding::format_rounded;
-use crate::sim::Span;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -5,10 +5,11 @@
 
 use std::collections::BTreeMap;
 
+use faultlab_lab::{Fault, Session};
+use faultlab_protocols::faults::FaultSpec;
+use faultlab_sim::{Address, EventId, EventKind, Op, ProtocolEvent, Record};
+
 use super::request_history;
-use crate::faults::FaultSpec;
-use crate::lab::{Fault, Session};
-use crate::sim::{Address, EventId, EventKind, Op, ProtocolEvent, Record};
 use crate::tui::views::RECORDS_READ_MAX;
 
 /// The value that each correct node received for one write.

@@ -5,24 +5,24 @@
 //! fields that depend on what the user is doing, such as the request that the picture follows.
 
 mod equivocation;
-pub mod quorum_counts;
+pub(crate) mod quorum_counts;
 
 use equivocation::Equivocation;
+use faultlab_analysis::causes::attribution::Blames;
+use faultlab_analysis::narration::subject::Subject;
+use faultlab_analysis::narration::walkthrough::Citation;
+use faultlab_lab::assessment::{self, AssessedFault, Assessment, FaultChange, properties};
+use faultlab_lab::trace_queries::service_traffic::Flow;
+use faultlab_lab::{Fault, Session};
+use faultlab_protocols::faults::Target;
+use faultlab_protocols::oracles::{Finding, History};
+use faultlab_protocols::protocols::common::diagram::Diagram;
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{Address, FaultId, Instant, NodeSnapshot, Role, Span, WorldSnapshot};
 
 use super::cluster::playback::Playback;
 use super::focus::{Focus, Narration};
 use super::footer::next_step_hint::TourStep;
-use crate::causes::attribution::Blames;
-use crate::faults::Target;
-use crate::lab::assessment::{self, AssessedFault, Assessment, properties};
-use crate::lab::session::diagram::Diagram;
-use crate::lab::trace_queries::service_traffic::Flow;
-use crate::lab::{Fault, Session};
-use crate::narration::shots::Topic;
-use crate::narration::subject::Subject;
-use crate::narration::walkthrough::{Citation, FaultChange};
-use crate::oracles::{Finding, History};
-use crate::sim::{Address, FaultId, Instant, NodeSnapshot, Role, Span, WorldSnapshot};
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::assessment_text as text;
 

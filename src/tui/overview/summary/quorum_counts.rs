@@ -1,8 +1,9 @@
 //! Progress towards a quorum: votes for a candidate, and replicas of the newest log entry.
 
+use faultlab_protocols::protocols::facts::TimerPurpose;
+use faultlab_sim::{Address, EventKind, NodeSnapshot, ProtocolEvent, Role, Span};
+
 use super::{RunSummary, is_running_candidate};
-use crate::lab::scenario::facts::TimerPurpose;
-use crate::sim::{Address, EventKind, NodeSnapshot, ProtocolEvent, Role, Span};
 use crate::tui::views::RECORDS_READ_MAX;
 
 /// Maximum cluster size for which the overview looks up the next election timeout.

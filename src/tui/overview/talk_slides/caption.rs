@@ -1,11 +1,11 @@
 //! The caption of a talk: a statement, or a question with its answers and, later, the results.
 
+use faultlab_course::talks::audience_votes::answer_letter;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::Page;
-use crate::talks::audience_votes::answer_letter;
 use crate::tui::overview::RowAllocator;
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::spans::{self, Spans};

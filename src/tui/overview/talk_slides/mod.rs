@@ -3,20 +3,19 @@
 //! A question slide shows only the diagram, because the overview's headline, fault → error →
 //! failure strip and client status would often reveal the answer.
 
-pub mod caption;
+pub(crate) mod caption;
 pub(crate) mod vote_chart;
 
 use caption::{Card, draw_row};
+use faultlab_course::talks::Votes;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::summary::RunSummary;
 use super::{Controls, RowAllocator, clear_screen, draw_topology, footer, header};
-use crate::talks::Votes;
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
-use crate::tui::widgets::big_text;
-use crate::tui::widgets::big_text::Size;
+use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;

@@ -9,19 +9,19 @@
 //!      ████████████████████████······
 //! ```
 
+use faultlab_course::talks::Votes;
+use faultlab_course::talks::audience_votes::{answer_letter, scaled_share, total};
+use faultlab_support::english;
 use ratatui::buffer::Buffer;
 
 use super::Row;
 use super::caption::{Card, PREFIX_WIDTH, add_prefix, draw_row};
-use crate::english;
-use crate::talks::Votes;
-use crate::talks::audience_votes::{answer_letter, scaled_share, total};
 use crate::tui::overview::RowAllocator;
 use crate::tui::views::view_inputs::ViewOptions;
-use crate::tui::widgets::big_text::Size;
+use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::spans;
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{big_text, spans};
 
 /// Width of the small vote bar drawn beside an answer in a talk's caption.
 const INLINE_BAR_WIDTH: u16 = 10;

@@ -1,12 +1,12 @@
 //! Tests for the overview of a healthy cluster. `tests/interface/tui/overview.rs` covers faults.
 
+use faultlab_lab::Session;
+use faultlab_sim::Span;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
 use super::headline::layout::wrap_explanation;
 use super::*;
-use crate::lab::Session;
-use crate::sim::Span;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::{Lab, build_control_hints};
 use crate::tui::screen_context::startup_options::first_run;

@@ -1,13 +1,13 @@
 //! The rows of random manual sessions, compared with their traces.
 
+use faultlab_assets::MOMENTS;
+use faultlab_lab::text::values::ValueNames;
+use faultlab_lab::{RunCommand, Session, read_scenario};
+use faultlab_sim::rng::mix;
+use faultlab_sim::script::Sentence;
+use faultlab_sim::{EventKind, Instant, ProcessState};
+
 use super::*;
-use crate::lab::scenario::builtin;
-use crate::lab::scenario::script::moments::MOMENTS;
-use crate::lab::text::values::ValueNames;
-use crate::lab::{RunCommand, Session, read_scenario};
-use crate::sim::rng::mix;
-use crate::sim::script::Sentence;
-use crate::sim::{EventKind, Instant, ProcessState};
 
 fn start(text: &str) -> Session {
     Session::new(read_scenario("test", text).unwrap_or_else(|it| panic!("{it}")), 1)
@@ -102,9 +102,10 @@ fn no_crashed_node_sends_whatever_the_user_does() {
 
 #[test]
 fn a_refused_connection_is_not_drawn_as_a_success() {
-    use crate::sim::kernel::take_snapshot::describe_response;
-    use crate::sim::{CallId, Outcome};
-    let graph = builtin::SCENARIOS.iter().find(|it| it.1.contains("Mesh(")).expect("a graph");
+    use faultlab_sim::kernel::take_snapshot::describe_response;
+    use faultlab_sim::{CallId, Outcome};
+    let graph =
+        faultlab_assets::SCENARIOS.iter().find(|it| it.1.contains("Mesh(")).expect("a graph");
     let call = CallId { client: Address::Client(1), serial: 1, attempt: 1 };
     for session in [start(graph.1), start(MOMENTS[0].1)] {
         let text = |outcome| {

@@ -15,17 +15,17 @@
 
 use std::cmp::Reverse;
 
+use faultlab_lab::text::message_label;
+use faultlab_lab::trace_queries::node_states::StateHistory;
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::{self, End, MessagePath};
+use faultlab_protocols::protocols::facts::TimerPurpose;
+use faultlab_protocols::protocols::message_facts::{MessageFacts, Purpose, Tally};
+use faultlab_sim::{Address, EventId, EventKind, Instant, MessageSummary, Record};
+
 use super::quorum_counts::QuorumCount;
 use super::row_priority::{Priority, SeenReports};
 use super::trace_window::{Annotation, TraceWindow};
 use super::{quorum_counts, row_priority};
-use crate::lab::scenario::facts::TimerPurpose;
-use crate::lab::scenario::message_facts::{MessageFacts, Purpose, Tally};
-use crate::lab::text::message_label;
-use crate::lab::trace_queries::node_states::StateHistory;
-use crate::lab::trace_queries::pair_sends_and_deliveries;
-use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
-use crate::sim::{Address, EventId, EventKind, Instant, MessageSummary, Record};
 
 /// Maximum number of in-flight messages that get a row.
 const IN_FLIGHT_MAX: usize = 3;

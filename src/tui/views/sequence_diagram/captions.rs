@@ -4,16 +4,17 @@
 //! A *label* is the short text on an arrow, such as `ack t1`. A *caption* spells it out in the
 //! margin, such as `n2: ack, term 1`, and comes in several wordings so that one fits.
 
+use faultlab_lab::text::message_fields::ArrowLabel;
+use faultlab_lab::text::{diagram_captions, message_label};
+use faultlab_protocols::protocols::facts::TimerPurpose;
+use faultlab_protocols::protocols::message_facts::{Purpose, Tally};
+use faultlab_sim::client::CALL;
+use faultlab_sim::event_and_timer_text::format_duration;
+use faultlab_sim::{ClientReport, EventKind, ProcessState, ProtocolEvent, Record, Role};
+
 use super::build_rows::{Message, Part};
 use super::quorum_counts::QuorumReached;
 use super::trace_window::{RecordSource, TraceWindow};
-use crate::lab::scenario::facts::TimerPurpose;
-use crate::lab::scenario::message_facts::{Purpose, Tally};
-use crate::lab::text::message_fields::ArrowLabel;
-use crate::lab::text::{diagram_captions, message_label};
-use crate::sim::client::CALL;
-use crate::sim::{ClientReport, EventKind, ProcessState, ProtocolEvent, Record, Role};
-use crate::tui::widgets::event_glyphs::format_duration;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The text beside one row.

@@ -10,15 +10,15 @@
 
 use std::cmp::Reverse;
 
+use faultlab_lab::trace_queries::node_states::StateHistory;
+use faultlab_sim::collections::SmallMap;
+use faultlab_sim::{Address, ProcessState, WorldSnapshot};
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::build_rows::RowContent;
 use super::select_rows::Line;
 use super::trace_window::TraceWindow;
-use crate::lab::trace_queries::node_states::StateHistory;
-use crate::sim::collections::SmallMap;
-use crate::sim::{Address, ProcessState, WorldSnapshot};
 use crate::tui::widgets::theme::Theme;
 
 /// Width of the timestamp column at the left of the diagram, including one space.

@@ -3,13 +3,14 @@
 
 use std::ops::Range;
 
+use faultlab_protocols::protocols::message_facts::Purpose;
+use faultlab_sim::client::{ANSWER, PING};
+use faultlab_sim::event_and_timer_text::format_duration;
+use faultlab_sim::{ClientReport, EventId, EventKind, Span};
+use faultlab_support::english;
+
 use super::build_rows::{DiagramRow, Part, RowContent};
 use super::trace_window::TraceWindow;
-use crate::english;
-use crate::lab::scenario::message_facts::Purpose;
-use crate::sim::client::{ANSWER, PING};
-use crate::sim::{ClientReport, EventId, EventKind, Span};
-use crate::tui::widgets::event_glyphs::format_duration;
 
 /// A collapsed time gap between two shown rows, or after the last one.
 #[derive(Clone, Debug)]

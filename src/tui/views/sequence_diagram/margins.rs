@@ -8,6 +8,8 @@
 //! 0.644    │    ┃◄──── ack t1 ──│    ■■□ quorum: committed
 //! ```
 
+use faultlab_lab::text::service_events::is_service_graph;
+use faultlab_sim::Instant;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
@@ -17,8 +19,6 @@ use super::columns::{Column, Columns, TIME_WIDTH};
 use super::quorum_counts::QuorumCount;
 use super::select_rows::Line;
 use super::trace_window::{RecordSource, TraceWindow};
-use crate::lab::text::service_events::is_service_graph;
-use crate::sim::Instant;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::styled_row;
 use crate::tui::widgets::theme::StyleRole;

@@ -38,6 +38,7 @@ mod tests;
 mod trace_window;
 
 use columns::{Column, Columns};
+use faultlab_sim::EventId;
 use margins::Margins;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -46,7 +47,6 @@ use trace_window::TraceWindow;
 
 use super::lifelines;
 use super::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
-use crate::sim::EventId;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::sequence::{self, HEADING_ROWS};
 

@@ -14,15 +14,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::End;
+use faultlab_protocols::protocols::facts::Quorum;
+use faultlab_protocols::protocols::message_facts::{MessageFacts, Purpose, Tally};
+use faultlab_sim::{
+    Address, CausalParent, ClientReport, EventId, EventKind, Outcome, ProtocolEvent, Record, Role,
+};
+
 use super::build_rows::{DiagramRow, Message, Part, RowContent};
 use super::row_priority::Priority;
 use super::trace_window::TraceWindow;
-use crate::lab::scenario::facts::Quorum;
-use crate::lab::scenario::message_facts::{MessageFacts, Purpose, Tally};
-use crate::lab::trace_queries::pair_sends_and_deliveries::End;
-use crate::sim::{
-    Address, CausalParent, ClientReport, EventId, EventKind, Outcome, ProtocolEvent, Record, Role,
-};
 
 /// Progress towards a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

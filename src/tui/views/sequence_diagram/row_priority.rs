@@ -5,17 +5,18 @@
 //! `local_event_priority` ranks an event at one node or client, such as a timeout or a crash.
 //! `select_rows` then fills the screen, roughly from the highest priority down.
 
-use super::build_rows::Message;
-use super::trace_window::TraceWindow;
-use crate::lab::scenario::facts::TimerPurpose;
-use crate::lab::scenario::message_facts::Purpose;
-use crate::lab::trace_queries::node_states::StateHistory;
-use crate::sim::client::{CALL, JUDGEMENT, PING, PONG, REPORT};
-use crate::sim::collections::SmallMap;
-use crate::sim::{
+use faultlab_lab::trace_queries::node_states::StateHistory;
+use faultlab_protocols::protocols::facts::TimerPurpose;
+use faultlab_protocols::protocols::message_facts::Purpose;
+use faultlab_sim::client::{CALL, JUDGEMENT, PING, PONG, REPORT};
+use faultlab_sim::collections::SmallMap;
+use faultlab_sim::{
     Address, CausalParent, ClientReport, EventId, EventKind, Instant, Outcome, ProtocolEvent,
     Record, Role, Span,
 };
+
+use super::build_rows::Message;
+use super::trace_window::TraceWindow;
 
 /// Repeated failure detector reports about one node within this interval are shown only once.
 const DEDUP_WINDOW: Span = Span::secs(1);
@@ -120,7 +121,7 @@ const fn is_monitor(record: &Record) -> bool {
 
 /// Returns the display priority of the row that shows the expiry of the timer named `timer`.
 fn timer_priority(timer: &str) -> Priority {
-    use TimerPurpose as P;
+    use faultlab_protocols::protocols::facts::TimerPurpose as P;
     match TimerPurpose::of(timer) {
         // Timers that expire in the course of normal work.
         Some(P::Step | P::PingTimeout | P::Attempt) => Priority::Normal,

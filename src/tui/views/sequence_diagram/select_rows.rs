@@ -15,11 +15,12 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use faultlab_sim::{EventId, EventKind, Instant, ProcessState, Span};
+
 use super::build_rows::{DiagramRow, RowContent};
 use super::folds::{Fold, Hidden};
 use super::row_priority::Priority;
 use super::trace_window::TraceWindow;
-use crate::sim::{EventId, EventKind, Instant, ProcessState, Span};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum diagram height at which blank lines are inserted between groups of related rows.

@@ -6,17 +6,19 @@
 //! lifeline at which it starts. Rows that belong to no lifeline use index 0. `margins` draws the
 //! captions, so only arrows have text here.
 
+use faultlab_lab::trace_queries::exchanges::EntryKind;
+use faultlab_lab::trace_queries::node_states::{LifelineState, StateHistory};
+use faultlab_lab::trace_queries::pair_sends_and_deliveries as paths;
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::MessagePath;
+use faultlab_sim::{Address, ClientReport, EventKind, ProtocolEvent, Record, Role};
+use faultlab_support::english;
+
 use super::build_rows::{DiagramRow, Message, Part, RowContent};
 use super::captions;
 use super::columns::{Column, Columns};
 use super::row_priority::Priority;
 use super::select_rows::Line;
 use super::trace_window::TraceWindow;
-use crate::english;
-use crate::lab::trace_queries::exchanges::EntryKind;
-use crate::lab::trace_queries::node_states::{LifelineState, StateHistory};
-use crate::lab::trace_queries::pair_sends_and_deliveries::{self as paths, MessagePath};
-use crate::sim::{Address, ClientReport, EventKind, ProtocolEvent, Record, Role};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::views::{lifelines, message_chart};
 use crate::tui::widgets::sequence::{

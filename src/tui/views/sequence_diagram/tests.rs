@@ -2,6 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::scenario::builtin;
+use faultlab_lab::{RunCommand, Scenario, Seek, Session, read_scenario};
+use faultlab_protocols::faults::{FaultSpec, Target};
+use faultlab_sim::client::{ANSWER, CALL};
+use faultlab_sim::{
+    Address, CallId, CausalParent, ClientReport, DropReason, EventKind, FaultId, Flight, Instant,
+    MessageKind, MessageSummary, NodeSnapshot, Op, Outcome, ProcessState, ProtocolEvent, Record,
+    Role, Slot, Terminology, WorldSnapshot,
+};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -9,15 +18,6 @@ use super::build_rows::RowContent;
 use super::quorum_counts::QuorumReached;
 use super::trace_window::{Annotation, RecordSource};
 use super::*;
-use crate::faults::{FaultSpec, Target};
-use crate::lab::scenario::builtin;
-use crate::lab::{RunCommand, Scenario, Seek, Session, read_scenario};
-use crate::sim::client::{ANSWER, CALL};
-use crate::sim::{
-    Address, CallId, CausalParent, ClientReport, DropReason, EventKind, FaultId, Flight, Instant,
-    MessageKind, MessageSummary, NodeSnapshot, Op, Outcome, ProcessState, ProtocolEvent, Record,
-    Role, Slot, Terminology, WorldSnapshot,
-};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -51,14 +51,14 @@ impl TraceBuilder {
     fn new(nodes: u16, leads: bool) -> TraceBuilder {
         let node = |k| NodeSnapshot {
             address: Address::Node(k),
-            status: crate::sim::NodeStatus::default(),
+            status: faultlab_sim::NodeStatus::default(),
             process_state: ProcessState::Up,
-            durability: crate::sim::CrashDurability::Durable,
+            durability: faultlab_sim::CrashDurability::Durable,
             unsynced: 0,
             inbox: 0,
             clock_offset_us: 0,
             clock_drift_ppm: 0,
-            service: crate::sim::Span::ZERO,
+            service: faultlab_sim::Span::ZERO,
             faults: Vec::new(),
         };
         let nodes = (1..=nodes).map(node).collect();
@@ -133,12 +133,12 @@ impl TraceBuilder {
             ends_at_present: true,
             snapshot: &self.scene,
             terminology: &WORDS,
-            latency: crate::sim::Span::millis(10),
+            latency: faultlab_sim::Span::millis(10),
             quorum: raft.quorum(self.scene.nodes.len() as u16),
             annotations: self.remarks.clone(),
             chain_records: Vec::new(),
             shows_values: true,
-            values: crate::lab::text::values::ValueNames::default(),
+            values: faultlab_lab::text::values::ValueNames::default(),
         }
     }
 

@@ -16,18 +16,19 @@
 //!
 //! `next` is the run's current position. Unless an older event is selected, `until` equals `next`.
 
-use crate::lab::scenario::facts::Quorum;
-use crate::lab::session::outage_or_gray_failure;
-use crate::lab::text::fault_descriptions;
-use crate::lab::text::values::ValueNames;
-use crate::lab::trace_queries::node_states::StateHistory;
-use crate::lab::trace_queries::standing::NodeRole;
-use crate::lab::{Fault, FaultStatus, MilestoneEvent, Session};
-use crate::oracles::{Finding, Severity, Signal, display_names};
-use crate::sim::collections::SmallMap;
-use crate::sim::{
+use faultlab_lab::session::outage_or_gray_failure;
+use faultlab_lab::text::values::ValueNames;
+use faultlab_lab::text::{fault_descriptions, findings};
+use faultlab_lab::trace_queries::node_states::StateHistory;
+use faultlab_lab::trace_queries::standing::NodeRole;
+use faultlab_lab::{Fault, FaultStatus, MilestoneEvent, Session};
+use faultlab_protocols::oracles::{Finding, Severity, Signal, display_names};
+use faultlab_protocols::protocols::facts::Quorum;
+use faultlab_sim::collections::SmallMap;
+use faultlab_sim::{
     Address, EventId, EventKind, FaultId, Instant, Record, Span, Terminology, WorldSnapshot,
 };
+
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -365,7 +366,7 @@ fn deserves_annotation(session: &Session, finding: &Finding) -> bool {
 }
 
 fn annotate_finding(session: &Session, finding: &Finding) -> Annotation {
-    let description = fault_descriptions::headline(&session.evidence(finding));
+    let description = findings::headline(&session.evidence(finding));
     let violation = display_names::for_property(finding.property).violation;
     let is_failure = finding.grade >= Severity::Failure;
     Annotation {

@@ -1,11 +1,11 @@
 //! Random diagrams, read back from the screen.
 
+use faultlab_sim::rng::mix;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::order::{Entry, Timing};
 use super::*;
-use crate::sim::rng::mix;
 use crate::tui::widgets::theme::Theme;
 
 fn arrow(at: u32, (from, to): (usize, usize), delivery: Delivery, text: &str) -> Row {

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_sim::rng::mix;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect, Size};
 
 use super::*;
-use crate::sim::rng::mix;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The areas of a ring, each with the size of its cards.

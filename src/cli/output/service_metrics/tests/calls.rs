@@ -1,13 +1,12 @@
 //! Checks the rates and averages of calls, and that none exceeds what the scenario allows.
 
+use faultlab_analysis::causes::testing::{Trace, Verdicts};
+use faultlab_protocols::oracles::Signal;
+use faultlab_protocols::protocols::mesh::{ResolvedService, ServiceGraph};
+use faultlab_sim::{Address, CallEvent, ClientReport, EventKind, MessageClass, Record};
 use serde_json::Value;
 
 use super::{list, number};
-use crate::causes::tests::{Trace, Verdicts};
-use crate::lab::scenario::ServiceGraph;
-use crate::oracles::Signal;
-use crate::protocols::mesh::ResolvedService;
-use crate::sim::{Address, CallEvent, ClientReport, EventKind, MessageClass, Record};
 
 pub const MEAN_ATTEMPTS: &str = "the mean number of attempts";
 const SECOND: u64 = 1_000_000;

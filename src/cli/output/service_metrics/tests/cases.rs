@@ -2,23 +2,22 @@
 
 #![expect(dead_code, reason = "only the hostile sweep shrinks a case and waits for its recovery")]
 
-#[path = "../../../../../tests/simulation/hostile/graphs/case.rs"]
+#[path = "../../../../../crates/protocols/tests/simulation/hostile/graphs/case.rs"]
 mod case;
-#[path = "../../../../../tests/simulation/hostile/dice.rs"]
+#[path = "../../../../../crates/protocols/tests/simulation/hostile/dice.rs"]
 mod dice;
-#[path = "../../../../../tests/simulation/hostile/graphs/features.rs"]
+#[path = "../../../../../crates/protocols/tests/simulation/hostile/graphs/features.rs"]
 mod features;
-#[path = "../../../../../tests/simulation/hostile/graphs/operations.rs"]
+#[path = "../../../../../crates/protocols/tests/simulation/hostile/graphs/operations.rs"]
 mod operations;
-#[path = "../../../../../tests/simulation/hostile/graphs/shape.rs"]
+#[path = "../../../../../crates/protocols/tests/simulation/hostile/graphs/shape.rs"]
 mod shape;
-#[path = "../../../../../tests/simulation/hostile/graphs/storm.rs"]
+#[path = "../../../../../crates/protocols/tests/simulation/hostile/graphs/storm.rs"]
 mod storm;
 
 use case::{GraphCase, Place};
 use dice::Dice;
-
-use crate::workloads::Probe;
+use faultlab_protocols::workloads::Probe;
 
 /// Adds objectives, a monitor and a rare kind to a hostile graph, and often ends it before it has
 /// recovered.

@@ -1,11 +1,11 @@
 //! Checks success rates, latencies, recovery times and objectives.
 
+use faultlab_analysis::causes::testing::{Trace, Verdicts};
+use faultlab_sim::{CallEvent, EventKind, FaultPrimitive};
 use serde_json::{Value, json};
 
 use super::requests::{self, Fate, Period, Request, percentile};
 use super::{list, number};
-use crate::causes::tests::{Trace, Verdicts};
-use crate::sim::{CallEvent, EventKind, FaultPrimitive};
 
 pub const RECOVERED: &str = "successes follow the time of recovery";
 pub const NOT_RECOVERED: &str = "what has not recovered had bad requests lately";

@@ -7,14 +7,14 @@ mod cases;
 mod levels;
 mod requests;
 
+use faultlab_analysis::causes::testing::{Trace, Verdicts};
+use faultlab_lab::{Session, read_scenario};
+use faultlab_sim::Instant;
+use faultlab_support::share;
 use serde_json::Value;
 
 use super::Internals;
 use super::service_levels_json::Levels;
-use crate::causes::tests::{Trace, Verdicts};
-use crate::lab::{Session, read_scenario};
-use crate::share::share;
-use crate::sim::Instant;
 
 fn number(value: &Value) -> u64 {
     value.as_u64().unwrap_or_else(|| panic!("`{value}` is not a whole number"))

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::causes::tests::Trace;
-use crate::protocols::mesh::Kind;
-use crate::sim::{Address, EventKind, Outcome};
+use faultlab_analysis::causes::testing::Trace;
+use faultlab_protocols::protocols::mesh::Kind;
+use faultlab_sim::{Address, EventKind, Outcome};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {

@@ -1,10 +1,11 @@
 //! A fault goes where it can act, and the hint says how to activate one that cannot.
 
+use faultlab_lab::FaultStatus;
+use faultlab_sim::Address;
+use faultlab_support::share;
+
 use super::super::SCENARIOS;
 use super::Lecturer;
-use crate::lab::FaultStatus;
-use crate::share::share;
-use crate::sim::Address;
 use crate::tui::input::fault_keys;
 use crate::tui::views::view_inputs::Selection;
 

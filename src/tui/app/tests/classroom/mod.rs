@@ -7,18 +7,18 @@ mod repairs;
 mod slides;
 mod story;
 
+use faultlab_lab::Session;
+use faultlab_sim::Span;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lab::Session;
-use crate::sim::Span;
 use crate::tui::app::draw::draw;
 use crate::tui::app::state::State;
 use crate::tui::app::{input, tick};
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
 use crate::tui::overview::focus::Narration;
-use crate::tui::screen_context::startup_options::{Options, Start};
+use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
 use crate::tui::screen_context::{builtin_content, with_run_view};
 
 const FRAME_US: u64 = 200_000;
@@ -26,8 +26,8 @@ const FRAME_US: u64 = 200_000;
 struct Lecturer(State);
 
 impl Lecturer {
-    fn at(start: Start) -> Lecturer {
-        Lecturer(State::new(start, Options::default()))
+    fn at(start: StartScreen) -> Lecturer {
+        Lecturer(State::new(start, StartupOptions::default()))
     }
 
     /// Opens a built-in scenario, and lets it run for two seconds.

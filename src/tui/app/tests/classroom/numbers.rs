@@ -1,11 +1,12 @@
 //! Two keys turn the number of a comparison, and the search recalls earlier settings.
 
+use faultlab_lab::Session;
+use faultlab_lab::what_if::settings::Settings;
+use faultlab_sim::Instant;
+use faultlab_support::share;
+
 use super::super::SCENARIOS;
 use super::Lecturer;
-use crate::lab::Session;
-use crate::lab::what_if::settings::Settings;
-use crate::share::share;
-use crate::sim::Instant;
 use crate::tui::app::state::Overlay;
 use crate::tui::screen_context::builtin_content;
 

@@ -3,14 +3,14 @@
 
 use std::iter::successors;
 
+use faultlab_lab::Scenario;
+use faultlab_lab::incidents::{self, Incident, IncidentRun, Line, Playhead, Rerun, Telling};
+use faultlab_sim::Instant;
+use faultlab_support::share;
 use itertools::Itertools;
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
-use crate::incidents::{self, Incident, IncidentRun, Line, Playhead, Rerun, Telling};
-use crate::lab::Scenario;
-use crate::share::share;
-use crate::sim::Instant;
 use crate::tui::incident::Map;
 use crate::tui::widgets::theme::Theme;
 

@@ -1,11 +1,12 @@
 //! `0` repairs an outage at the moment on the screen, or says why it cannot.
 
+use faultlab_lab::incidents::{self, IncidentRun};
+use faultlab_lab::{Names, Replay};
+use faultlab_support::share;
+
 use super::Lecturer;
-use crate::incidents::{self, IncidentRun};
-use crate::lab::{Names, Replay};
-use crate::share::share;
 use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 
 fn at(incident: &str, time: &str) -> Lecturer {
     let mut lecturer = Lecturer::at(builtin_content::open_incident(incident).expect("built in"));
@@ -73,7 +74,7 @@ fn facebooks_backbone_is_back_a_minute_later_and_the_summary_compares_the_days()
     // The saved run names the repair too.
     let replay = Replay::from_token(&Replay::of(lecturer.session()).to_token()).expect("a token");
     let session = Box::new(replay.open().expect("it replays"));
-    Lecturer::at(Start::Replay { session, name: String::new() }).sees("backbone at 16:02");
+    Lecturer::at(StartScreen::Replay { session, name: String::new() }).sees("backbone at 16:02");
 
     lecturer.press("r");
     assert_eq!(lecturer.session().scenario(), day.incident.scenario());

@@ -1,11 +1,13 @@
 //! A slide leads to the ordinary lab, with the slide's own cluster.
 
+use faultlab_assets::TALKS;
+use faultlab_course::talks::{Phase, TalkPosition};
+use faultlab_lab::Session;
+use faultlab_lab::assessment::Assessment;
+use faultlab_sim::{ProcessState, Role};
+use faultlab_support::share;
+
 use super::Lecturer;
-use crate::lab::Session;
-use crate::lab::assessment::Assessment;
-use crate::share::share;
-use crate::sim::{ProcessState, Role};
-use crate::talks::{Phase, TALKS, TalkPosition};
 use crate::tui::app::controllers::navigate_talk;
 use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::front::Front;

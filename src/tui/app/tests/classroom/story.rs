@@ -1,12 +1,12 @@
 //! An incident's story as a lecturer presents it: its tree, its clicker, and what `s` shares.
 
+use faultlab_lab::{Replay, incidents};
+
 use super::Lecturer;
-use crate::incidents;
-use crate::lab::Replay;
 use crate::tui::app::state::Overlay;
 use crate::tui::app::tick;
 use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::Start;
+use crate::tui::screen_context::startup_options::StartScreen;
 
 const TEMPLATE: &str = include_str!("../../../../../assets/start/incident.ron");
 
@@ -25,8 +25,8 @@ fn template_with(steps: impl Iterator<Item = (String, String)>) -> Lecturer {
     let end_of_cascade = "    ],\n    // Steps without";
     let text = TEMPLATE.replace(end_of_cascade, &(steps.collect::<String>() + end_of_cascade));
     let incident = incidents::read("mine.ron", &text).expect("it is valid");
-    let run = Box::new(Start::lab(incident.scenario().clone(), incident.seed, "mine"));
-    let mut lecturer = Lecturer::at(Start::Incident { incident, run });
+    let run = Box::new(StartScreen::lab(incident.scenario().clone(), incident.seed, "mine"));
+    let mut lecturer = Lecturer::at(StartScreen::Incident { incident, run });
     lecturer.press("⇥");
     lecturer.wait();
     lecturer
@@ -170,7 +170,7 @@ fn a_shared_run_opens_on_the_same_screen() {
 
         let replay = Replay::from_token(&shared.token).expect("a token");
         let session = Box::new(replay.open().expect("it replays"));
-        let mut reopened = Lecturer::at(Start::Replay { session, name: String::new() });
+        let mut reopened = Lecturer::at(StartScreen::Replay { session, name: String::new() });
         reopened.wait();
         // The keys differ, because there is no earlier run to return to.
         let page = |screen: &str| screen.split("= what if").next().map(str::to_owned);

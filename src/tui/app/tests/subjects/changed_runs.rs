@@ -1,14 +1,15 @@
 //! The other run of a comparison differs only in what its name says.
 
+use faultlab_analysis::causes::counterfactual::remedy_search::Remedies;
+use faultlab_analysis::causes::{CauseAnalysis, RunVariant};
+use faultlab_lab::session::same_targets::for_rerun;
+use faultlab_lab::{Change, ComparisonRun, RunCommand, Seek, Session};
+use faultlab_protocols::faults::{FaultSpec, Target};
+use faultlab_sim::{Address, Domain, FaultId, Instant, ProcessState};
+use faultlab_support::share;
+
 use super::super::{Run, SCENARIOS, Tally};
 use super::{LARGE, SMALL, one_line};
-use crate::causes::counterfactual::remedy_search::Remedies;
-use crate::causes::{CauseAnalysis, RunVariant};
-use crate::faults::{FaultSpec, Target};
-use crate::lab::session::same_targets::for_rerun;
-use crate::lab::{Change, ComparisonRun, RunCommand, Seek, Session};
-use crate::share::share;
-use crate::sim::{Address, Domain, FaultId, Instant, ProcessState};
 use crate::tui::app::should_exit;
 use crate::tui::input::Code;
 use crate::tui::lab::comparison_menu::Group;

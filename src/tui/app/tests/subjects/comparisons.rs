@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use super::super::{Run, Tally};
-use super::{LARGE, SMALL, instances, one_line};
-use crate::faults::FAULTS;
-use crate::lab::{RunCommand, Session};
-use crate::narration::lab_experiments::ProtocolExperiments;
-use crate::share::share;
-use crate::sim::{
+use faultlab_analysis::narration::lab_experiments::ProtocolExperiments;
+use faultlab_lab::{RunCommand, Session};
+use faultlab_protocols::faults::FAULTS;
+use faultlab_sim::{
     Address, ClientReport, DecisionKind as D, EventKind, ProcessState, ProtocolEvent as P, Record,
     Role,
 };
+use faultlab_support::share;
+
+use super::super::{Run, Tally};
+use super::{LARGE, SMALL, instances, one_line};
 use crate::tui::input::Code;
 use crate::tui::views::view_inputs::Selection;
 
@@ -76,7 +77,7 @@ fn each_protocols_comparison_shows_the_difference_in_its_picture() {
         let seen = run.see_walkthrough();
         run.compare();
         let served = run.sessions().map(|session| {
-            let is_served = |record: &&Record| matches!(record.what, EventKind::Client(ClientReport::Returned { outcome, .. }) if matches!(outcome, crate::sim::Outcome::Read(_) | crate::sim::Outcome::Written));
+            let is_served = |record: &&Record| matches!(record.what, EventKind::Client(ClientReport::Returned { outcome, .. }) if matches!(outcome, faultlab_sim::Outcome::Read(_) | faultlab_sim::Outcome::Written));
             since_fault(session).filter(is_served).count()
         });
         for size in [SMALL, LARGE] {

@@ -1,8 +1,9 @@
 //! The pages of the explanation, and what it says about a fault that was tolerated.
 
+use faultlab_sim::{Address, EventId};
+
 use super::super::{Run, Tally};
 use super::{LARGE, SMALL, instances, names, one_line};
-use crate::sim::{Address, EventId};
 use crate::tui::app::tick;
 use crate::tui::input::Code;
 use crate::tui::views::view_inputs::Selection;

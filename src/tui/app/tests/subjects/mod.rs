@@ -7,11 +7,12 @@ mod explanations;
 
 use std::collections::BTreeSet;
 
+use faultlab_analysis::narration::lab_experiments::ProtocolExperiments;
+use faultlab_lab::RunCommand;
+use faultlab_support::share;
+
 use super::stage::Screen;
 use super::{Run, Tally, default_variants, in_every_protocol};
-use crate::lab::RunCommand;
-use crate::narration::lab_experiments::ProtocolExperiments;
-use crate::share::share;
 use crate::tui::app::{input, tick};
 use crate::tui::input::Code;
 use crate::tui::overview::focus::Narration;

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_analysis::narration::walkthrough::Fact;
+use faultlab_analysis::narration::walkthrough::fact::{Harm, Missed};
+use faultlab_lab::{RunCommand, Seek, Session};
+use faultlab_sim::{Address, DecisionKind as D, EventKind, Instant, Outcome};
+use faultlab_support::share;
+
 use super::super::witness::Witness;
 use super::super::{Run, SCENARIOS, Tally};
 use super::{SMALL, Telling};
-use crate::lab::{RunCommand, Seek, Session};
-use crate::narration::walkthrough::Fact;
-use crate::narration::walkthrough::fact::{Harm, Missed};
-use crate::share::share;
-use crate::sim::{Address, DecisionKind as D, EventKind, Instant, Outcome};
 use crate::tui::views::view_inputs::Selection;
 
 type IsWanted = fn(&Fact) -> bool;

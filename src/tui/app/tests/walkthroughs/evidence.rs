@@ -1,11 +1,12 @@
 //! What must not be said of a run that has not shown it.
 
+use faultlab_analysis::narration::walkthrough::{Fact, Link};
+use faultlab_lab::assessment::{Assessment, ErrorKind};
+use faultlab_sim::{DecisionKind, ProcessState};
+use faultlab_support::share;
+
 use super::super::{Run, Tally};
 use super::SMALL;
-use crate::lab::assessment::{Assessment, ErrorKind};
-use crate::narration::walkthrough::{Fact, Link};
-use crate::share::share;
-use crate::sim::{DecisionKind, ProcessState};
 
 impl Run<'_> {
     fn links(&mut self) -> Vec<Link> {

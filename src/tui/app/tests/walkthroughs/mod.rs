@@ -8,12 +8,13 @@ mod evidence;
 mod steps;
 mod verdicts;
 
+use faultlab_analysis::narration::walkthrough::{Fact, wording};
+use faultlab_lab::assessment::Assessment;
+use faultlab_sim::rng::mix;
+use faultlab_support::share;
+
 use super::stage::Screen;
 use super::{Run, Tally, all_variants, default_variants, in_every_protocol};
-use crate::lab::assessment::Assessment;
-use crate::narration::walkthrough::{Fact, wording};
-use crate::share::share;
-use crate::sim::rng::mix;
 use crate::tui::overview::focus::Progress;
 use crate::tui::overview::headline::{Headline, topic};
 

@@ -4,11 +4,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::lab::Session;
-use crate::narration::walkthrough::fact::{Defeat, Harm, Missed, RecoveryKind};
-use crate::narration::walkthrough::{Fact, KeyEvent, Walkthrough};
-use crate::oracles::Signal;
-use crate::sim::{
+use faultlab_analysis::narration::walkthrough::fact::{Defeat, Harm, Missed, RecoveryKind};
+use faultlab_analysis::narration::walkthrough::{Fact, KeyEvent, Walkthrough};
+use faultlab_lab::Session;
+use faultlab_protocols::oracles::Signal;
+use faultlab_sim::{
     Address, ClientReport, DecisionKind as D, DropReason, EventId, EventKind as E, NodeSnapshot,
     Op, Outcome, ProcessState, ProtocolEvent as P, Record, Refusal, Span, WorldSnapshot,
 };
@@ -191,7 +191,7 @@ impl Step<'_> {
     fn has_lost(&self, loser: Option<(Address, Defeat)>, won: u64) -> bool {
         let Some((loser, reason)) = loser else { return true };
         let stood = self.past().find_map(|record| match record.what {
-            E::Noted(P::Role { role: crate::sim::Role::Candidate, epoch })
+            E::Noted(P::Role { role: faultlab_sim::Role::Candidate, epoch })
                 if record.who == Some(loser) =>
             {
                 Some(epoch)

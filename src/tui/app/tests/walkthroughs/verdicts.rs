@@ -1,10 +1,11 @@
 //! Holds the words of a verdict to the witness and to the oracles' signals.
 
+use faultlab_lab::{FaultStatus, Session};
+use faultlab_protocols::faults;
+use faultlab_protocols::oracles::Signal;
+use faultlab_sim::{ClientReport, EventKind, Instant, Outcome, ProtocolEvent, Span};
+
 use super::super::witness::{Fate, Witness};
-use crate::faults;
-use crate::lab::{FaultStatus, Session};
-use crate::oracles::Signal;
-use crate::sim::{ClientReport, EventKind, Instant, Outcome, ProtocolEvent, Span};
 use crate::tui::overview::headline::Headline;
 
 const BYZANTINE_TOLERANT: [&str; 4] = ["pbft", "tendermint", "hotstuff", "generals"];
@@ -71,9 +72,10 @@ pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
             !writes && failed + slow > 0 && verdict.contains("locked") == stands("in doubt")
         }
         "Safe, and keys are unlocked" => !writes && !stands("in doubt"),
-        "Stalled" => {
-            session.verdicts().iter().any(|checked| checked.state != crate::oracles::State::Held)
-        }
+        "Stalled" => session
+            .verdicts()
+            .iter()
+            .any(|checked| checked.state != faultlab_protocols::oracles::State::Held),
         "Detected" => session
             .newest_records()
             .any(|record| matches!(record.what, EventKind::Noted(ProtocolEvent::Suspects(_)))),
@@ -85,7 +87,9 @@ pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
         other if other.starts_with("Serving, but the replicas differ") => {
             let checked = session.verdicts();
             let converges = checked.iter().find(|own| own.property == "converges");
-            failed == 0 && converges.is_some_and(|own| own.state != crate::oracles::State::Held)
+            failed == 0
+                && converges
+                    .is_some_and(|own| own.state != faultlab_protocols::oracles::State::Held)
         }
         other if other.starts_with("Serving, but") => {
             failed == 0

@@ -5,10 +5,10 @@
 //! The *plot* is the area without the labels on its left and the time axis beneath it. A curve has
 //! `POINTS` values at equal distances in time, of which the first `reached` are in the past.
 
+use faultlab_protocols::protocols::common::diagram::{Curve, POINTS};
+use faultlab_sim::event_and_timer_text::format_duration;
 use ratatui::layout::Rect;
 
-use crate::lab::session::diagram::{Curve, POINTS};
-use crate::sim::event_and_timer_text::format_duration;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -9,11 +9,11 @@
 pub(crate) mod curve;
 pub(crate) mod table;
 
+use faultlab_protocols::protocols::common::diagram::{Body, Diagram, Tone};
 use ratatui::layout::Rect;
 
 use super::seating::ring_min_width;
 use super::{CARDS_MAX, Frame};
-use crate::lab::session::diagram::{Body, Diagram, Tone};
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;

@@ -6,14 +6,14 @@
 //! A *card* is a node's box in the picture of the cluster, which `Mode::Standalone` replaces with
 //! the table. A crashed node's cells are muted.
 
+use faultlab_protocols::protocols::common::diagram::{Cell, LogSlot, SlotStatus, Table};
+use faultlab_sim::NodeSnapshot;
+use faultlab_support::english;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::super::Frame;
 use super::{HeightRange, Mode, USUAL_WIDTH, style};
-use crate::english;
-use crate::lab::session::diagram::{Cell, LogSlot, SlotStatus, Table};
-use crate::sim::NodeSnapshot;
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::spans::{self, Spans};
 use crate::tui::widgets::styled_row::padded;

@@ -1,15 +1,14 @@
 //! Chooses the fault that a node's box (`Card`) names in its bottom border, and how to word it.
 
+use faultlab_lab::Fault;
+use faultlab_lab::assessment::FaultEffect;
+use faultlab_lab::text::fault_descriptions;
+use faultlab_protocols::faults::{self, FaultSpec};
+use faultlab_sim::NodeSnapshot;
 use unicode_width::UnicodeWidthStr;
 
 use super::super::unhealed_faults;
 use super::{NodeCards, PADDING, first_fitting};
-use crate::faults;
-use crate::faults::FaultSpec;
-use crate::lab::Fault;
-use crate::lab::assessment::FaultEffect;
-use crate::lab::text::fault_descriptions;
-use crate::sim::NodeSnapshot;
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -13,11 +13,11 @@
 //! line. In the status that the node reports, `length` counts its entries, `decided` counts the
 //! committed ones, and `epoch` is its term.
 
+use faultlab_sim::{LogRow, NodeSnapshot};
 use itertools::Itertools;
 use unicode_width::UnicodeWidthStr;
 
 use super::{NodeCards, first_fitting, right_aligned};
-use crate::sim::{LogRow, NodeSnapshot};
 use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
 

@@ -21,6 +21,8 @@ mod role;
 mod state;
 
 use fault::{FaultLabel, NodeFault};
+use faultlab_protocols::protocols::common::diagram::Diagram;
+use faultlab_sim::{Address, NodeSnapshot, ProcessState};
 use itertools::Itertools;
 use log::reference_length;
 use ratatui::layout::Size;
@@ -28,8 +30,6 @@ pub(super) use state::{BarStyle, draining_bar};
 use unicode_width::UnicodeWidthStr;
 
 use super::cited;
-use crate::lab::session::diagram::Diagram;
-use crate::sim::{Address, NodeSnapshot, ProcessState};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::spans::{Spans, width};

@@ -7,12 +7,14 @@
 //! A *card* is a node's box in the picture of a cluster. It shows either the node's log or, if
 //! `has_facts`, lines from the protocol's own diagram.
 
+use faultlab_lab::assessment::FaultEffect;
+use faultlab_lab::session::backlogs::BACKLOG_MIN;
+use faultlab_protocols::oracles::Subject;
+use faultlab_sim::event_and_timer_text::format_duration as format_span;
+use faultlab_sim::{EventKind, Instant, NodeSnapshot, ProcessState, Role, Span};
+use faultlab_support::english;
+
 use super::{NodeCards, PADDING, first_fitting, right_aligned};
-use crate::english;
-use crate::lab::assessment::{BACKLOG_MIN, FaultEffect};
-use crate::oracles::Subject;
-use crate::sim::{EventKind, Instant, NodeSnapshot, ProcessState, Role, Span};
-use crate::tui::widgets::event_glyphs::format_duration as format_span;
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -1,9 +1,9 @@
 //! Chooses the text, colour and border that show a node's role, such as `leader` or `CRASHED`.
 
+use faultlab_sim::{NodeSnapshot, ProcessState, Role};
 use unicode_width::UnicodeWidthStr;
 
 use super::NodeCards;
-use crate::sim::{NodeSnapshot, ProcessState, Role};
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -4,14 +4,14 @@
 //! A candidate shows its votes in place of a timer. Throughout, `room` is the number of columns for
 //! a line.
 
+use faultlab_protocols::protocols::common::diagram::{Cell, Diagram, Fact};
+use faultlab_protocols::protocols::facts::TimerPurpose;
+use faultlab_sim::event_and_timer_text::timer_title;
+use faultlab_sim::{NodeSnapshot, ProcessState, RunningTimer, Span};
 use unicode_width::UnicodeWidthStr;
 
 use super::super::diagram::table;
 use super::{NodeCards, PADDING, log, right_aligned};
-use crate::lab::scenario::facts::TimerPurpose;
-use crate::lab::session::diagram::{Cell, Diagram, Fact};
-use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::{NodeSnapshot, ProcessState, RunningTimer, Span};
 use crate::tui::overview::summary::quorum_counts::{self, Votes};
 use crate::tui::widgets::spans::{Spans, width};
 use crate::tui::widgets::theme::StyleRole;
@@ -210,7 +210,7 @@ enum TimerKind {
 
 impl TimerKind {
     fn of(timer: &RunningTimer) -> TimerKind {
-        use TimerPurpose as P;
+        use faultlab_protocols::protocols::facts::TimerPurpose as P;
         match TimerPurpose::of(timer.name) {
             Some(P::Election | P::View | P::Silence | P::Step | P::Votes) => TimerKind::Timeout,
             Some(P::GrantedLease | P::Lease) => TimerKind::Lease,

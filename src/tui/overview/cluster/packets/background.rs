@@ -5,12 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::{MessagePath, between};
+use faultlab_sim::{EventId, Span};
+
 use super::super::has_cards;
 use super::followed::{Chooser, FAINT};
 use super::look::Message;
 use super::{ended_before, is_between_nodes, is_lost, is_probe};
-use crate::lab::trace_queries::pair_sends_and_deliveries::{MessagePath, between};
-use crate::sim::{EventId, Span};
 use crate::tui::widgets::stage::{Colours, FORGED_MARK, Packet};
 use crate::tui::widgets::theme::StyleRole;
 

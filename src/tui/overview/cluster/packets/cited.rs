@@ -3,12 +3,13 @@
 //!
 //! `traffic` is for a paused picture, and `add_to` for a moving one.
 
+use faultlab_analysis::narration::walkthrough::Citation;
+use faultlab_lab::Session;
+use faultlab_lab::text::message_label::with_value;
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::MessagePath;
+
 use super::look::{Impairment, Message, Visible};
 use super::{CardOf, Frame, Traffic};
-use crate::lab::Session;
-use crate::lab::text::message_label::with_value;
-use crate::lab::trace_queries::pair_sends_and_deliveries::MessagePath;
-use crate::narration::walkthrough::Citation;
 use crate::tui::widgets::stage::{Colours, Packet};
 use crate::tui::widgets::theme::StyleRole;
 

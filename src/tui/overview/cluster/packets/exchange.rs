@@ -10,10 +10,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::MessagePath;
+use faultlab_sim::{Address, Instant, Span};
+
 use super::look::Message;
 use super::{ArrowBudget, Frame, LOOKBACK, ago, is_between_nodes, is_selected};
-use crate::lab::trace_queries::pair_sends_and_deliveries::MessagePath;
-use crate::sim::{Address, Instant, Span};
 
 /// For how long a lost, late or forged message stays in a still picture: two heartbeats.
 const IMPAIRED_LIFETIME: Span = Span::millis(110);

@@ -8,6 +8,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use faultlab_analysis::narration::shots::{Shot, Step};
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
+use faultlab_sim::{EventId, Instant, Outcome, Span};
+
 use super::super::steps;
 use super::look::{Message, Visible, mark_as_forged};
 use super::motion::{self, ALMOST_THERE, Motion};
@@ -15,9 +19,6 @@ use super::{
     CardOf, Frame, PACKETS_MAX, RECENT, Traffic, ago, cited, drawable, is_between_nodes,
     lost_requests, moving,
 };
-use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
-use crate::narration::shots::{Shot, Step};
-use crate::sim::{EventId, Instant, Outcome, Span};
 use crate::tui::widgets::stage::{ARROW_MARK, Colours, Packet};
 use crate::tui::widgets::theme::StyleRole;
 

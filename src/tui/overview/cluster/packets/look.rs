@@ -7,14 +7,15 @@
 //! `Message::of` classifies a message from the trace by what a fault has done to it. `Visible` adds
 //! its position, and `Visible::packet` turns that into the `Packet` that is drawn.
 
+use faultlab_lab::text::message_label::with_value;
+use faultlab_lab::trace_queries::exchanges;
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
+use faultlab_protocols::faults::FaultSpec;
+use faultlab_sim::{Address, Instant, MessageClass};
+
 use super::super::unhealed_faults;
 use super::motion::{self, ALMOST_THERE};
 use super::{CardOf, Frame, is_between_nodes, is_link_cut, is_lost};
-use crate::faults::FaultSpec;
-use crate::lab::text::message_label::with_value;
-use crate::lab::trace_queries::exchanges;
-use crate::lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
-use crate::sim::{Address, Instant, MessageClass};
 use crate::tui::widgets::stage::{Colours, Delivery, FORGED_MARK, Loss, Packet};
 use crate::tui::widgets::theme::StyleRole;
 

@@ -27,14 +27,16 @@ mod waiting;
 
 use std::collections::BTreeSet;
 
+use faultlab_analysis::narration::walkthrough::Citation;
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::{
+    End, MessagePath, between, travelling,
+};
+use faultlab_sim::{Address, EventId, Instant, Span};
 use look::{Impairment, Message, Visible};
 use motion::Motion;
 
 use super::playback::RealClock;
 use super::{CardOf, Frame};
-use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between, travelling};
-use crate::narration::walkthrough::Citation;
-use crate::sim::{Address, EventId, Instant, Span};
 use crate::tui::widgets::stage::Packet;
 
 /// For how long a client's lost request stays in the picture, and a link counts as in use.

@@ -6,10 +6,11 @@
 //!
 //! An `Instant` is a simulated time. Names that end in `_us` are microseconds of real time.
 
+use faultlab_lab::Session;
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
+use faultlab_sim::{EventId, EventKind, Instant};
+
 use super::super::playback::{self, RealClock};
-use crate::lab::Session;
-use crate::lab::trace_queries::pair_sends_and_deliveries::{DropPoint, End, MessagePath};
-use crate::sim::{EventId, EventKind, Instant};
 
 /// The least time that a message takes to cross the screen.
 pub(super) const CROSSING_US: i64 = playback::CROSSING_US as i64;

@@ -4,15 +4,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
+use faultlab_sim::rng::mix;
+use faultlab_sim::{Address, Span};
+
 use super::look::{Impairment, Message, Visible};
 use super::motion::{self, CROSSING_US, Motion};
 use super::{
     CardOf, Frame, PACKETS_MAX, RECENT, Traffic, ago, drawable, ended_before, is_between_nodes,
     is_link_cut, is_lost, lost_requests, to_packets,
 };
-use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
-use crate::sim::rng::mix;
-use crate::sim::{Address, Span};
 use crate::tui::widgets::stage::Packet;
 
 /// Messages are sampled if at least this much simulated time plays while one crosses the screen.

@@ -4,16 +4,16 @@
 //! The arrows are one `Exchange`: they all begin or all end at its *hub*. The nodes at their other
 //! ends are its *peers*.
 
+use faultlab_lab::Session;
+use faultlab_lab::text::fault_descriptions::names;
+use faultlab_lab::text::message_label::with_value;
+use faultlab_sim::Address;
+use faultlab_support::english;
 use itertools::Itertools;
 
 use super::Frame;
 use super::exchange::Exchange;
 use super::look::{Impairment, Message};
-use crate::english;
-use crate::lab::Session;
-use crate::lab::text::fault_descriptions::names;
-use crate::lab::text::message_label::with_value;
-use crate::sim::Address;
 
 /// The most nodes that are listed by name.
 const NAMES_MAX: usize = 4;

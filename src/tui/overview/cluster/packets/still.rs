@@ -4,16 +4,17 @@
 //! `Exchange`s between nodes (such as a leader's heartbeats), and at most one message to or from a
 //! client.
 
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::MessagePath;
+use faultlab_lab::trace_queries::topics;
+use faultlab_protocols::protocols::common::topic::Topic;
+use faultlab_sim::{Address, Instant, Outcome};
+
 use super::exchange::{self, Exchange};
 use super::look::{Impairment, Message, Visible};
 use super::{
     ArrowBudget, CardOf, Frame, LOOKBACK, PACKETS_MAX, RECENT, Traffic, ago, drawable,
     ended_before, is_between_nodes, is_selected, lost_requests, sentence, to_packets,
 };
-use crate::lab::trace_queries::pair_sends_and_deliveries::MessagePath;
-use crate::lab::trace_queries::topics;
-use crate::narration::shots::Topic;
-use crate::sim::{Address, Instant, Outcome};
 use crate::tui::widgets::stage::Packet;
 
 /// Chooses the arrows. `probe` is the monitor's last health check and its response, if it is shown.

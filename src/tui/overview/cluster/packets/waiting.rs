@@ -3,12 +3,13 @@
 //!
 //! Each one is drawn as an arrow between two *cards*, the boxes of nodes or clients.
 
+use faultlab_lab::Session;
+use faultlab_lab::text::values::ValueNames;
+use faultlab_lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
+use faultlab_sim::kernel::director::Waiting;
+
 use super::look::{Impairment, Message, Visible};
 use super::{ArrowBudget, CardOf, Frame, Traffic};
-use crate::lab::Session;
-use crate::lab::text::values::ValueNames;
-use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath};
-use crate::sim::kernel::director::Waiting;
 use crate::tui::widgets::stage::{Colours, Packet};
 use crate::tui::widgets::theme::StyleRole;
 

@@ -1,0 +1,4 @@
+//! Tests of the simulator with toy protocols.
+
+mod models;
+mod work_queue;

@@ -1,8 +1,0 @@
-//! Indexes and backward searches over a run's trace.
-
-pub mod backward_slice;
-mod causal_edges;
-pub mod index;
-mod lasting_fault_effects;
-mod search_roots;
-pub(crate) mod shorten_causal_path;

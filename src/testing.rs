@@ -1,0 +1,25 @@
+//! The parts of the interface that the programs in `tests`, `benches` and `screenshots` drive.
+//!
+//! Only the `testing` feature compiles this module, and it promises nothing.
+
+pub use crate::tui::app::state::State;
+pub use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+pub use crate::tui::views::view_inputs::{Pane, RunView, Selection, ViewOptions};
+pub use crate::tui::widgets::theme::Theme;
+
+/// Makes the public items of some private modules of `$parent` reachable.
+macro_rules! expose {
+    ($parent:ident: $($module:ident),*) => {
+        $(pub mod $module {
+            pub use crate::$parent::$module::*;
+        })*
+    };
+}
+
+expose!(tui: app, export, input, lab, overlays, overview, screen_context, talk, terminal, views, widgets);
+expose!(cli: files);
+
+/// Returns the definition of the program's commands and flags.
+pub fn command_line() -> clap::Command {
+    <crate::cli::Cli as clap::CommandFactory>::command()
+}
