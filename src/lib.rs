@@ -91,7 +91,7 @@ pub mod prelude {
 /// Reading a scenario, and running it.
 pub mod lab {
     pub use faultlab_lab::{
-        CustomProtocol, Report, RunCommand, Scenario, Seek, Session, Trial, read_ron,
+        CustomProtocol, Kind, Report, RunCommand, Scenario, Seek, Session, Trial, read_ron,
         read_scenario, write_ron,
     };
 }
@@ -109,7 +109,7 @@ pub mod causes {
 /// Oracles, which read the trace and report violated properties.
 pub mod oracles {
     pub use faultlab_protocols::oracles::{
-        Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, State, Subject,
+        Bounds, Finding, GroundTruth, Kind, Oracle, OracleSet, Severity, Signal, State, Subject,
         Subscriptions, Verdict,
     };
 
@@ -157,10 +157,30 @@ pub mod oracles {
 
 /// Writing a protocol, and reading the trace.
 pub mod sim {
+    pub use faultlab_sim::client::breaker_state::Circuit;
+    pub use faultlab_sim::protocol::Data;
+    pub use faultlab_sim::script::{Interception, Pattern, Sentence};
+    pub use faultlab_sim::trace::Causes;
     pub use faultlab_sim::{
         Address, ByzantineSigner, CallId, Event, EventId, EventKind, FaultId, Flip, Instant,
         LieKind, MessageClass, MessageKind, MessageSummary, NodeStatus, Op, Outbox, Outcome,
         Protocol, ProtocolEvent, Record, Report, Role, Signed, Span, TimerKind, TraceLevel,
         WriteId,
+    };
+    // The other types in the signatures of `Protocol`.
+    pub use faultlab_sim::{
+        Exit, HealthMessage, LogRow, Pool, Recipients, Rejection, RequestRouting, Sample,
+        Utilisation,
+    };
+    // The other types in a `FaultSpec`.
+    pub use faultlab_sim::{
+        Choice, Content, CorruptionSite, CrashDurability, Domain, Rate, TriggerEvent,
+    };
+    // The other types in a `Record`.
+    pub use faultlab_sim::{
+        Awaited, CallEvent, CallFailure, CausalParent, ClientReport, Decision, DecisionKind,
+        Direction, DiskFault, DomainSelector, DropReason, FaultPrimitive, InstanceEvent, Latency,
+        Lie, LinkImpairment, MissingValue, NodeSelector, OrderTally, Peers, ProbeFailure,
+        ProbeKind, ProcessState, Refusal, Setting, Slot, StoredVersion,
     };
 }

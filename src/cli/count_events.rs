@@ -24,14 +24,14 @@ pub(super) struct PlannedRun<'a> {
 
 impl<'a> PlannedRun<'a> {
     /// Plans the run that the scenario itself describes.
-    pub fn of(name: &str, scenario: &'a Scenario, seed: u64) -> PlannedRun<'a> {
+    pub(crate) fn of(name: &str, scenario: &'a Scenario, seed: u64) -> PlannedRun<'a> {
         let journal = build_simulation::journal(scenario);
         let until = Instant(scenario.until.0);
         PlannedRun { name: name.to_owned(), scenario, seed, journal, until }
     }
 
     /// Shows on the progress line that the run has reached `clock`.
-    pub fn show_progress(&self, clock: Instant) {
+    pub(crate) fn show_progress(&self, clock: Instant) {
         let PlannedRun { name, until, .. } = self;
         let nodes = english::count(self.scenario.nodes, "node");
         set_task(&format!("Simulating {nodes}, at {clock} of {until}: {name}"));
@@ -46,19 +46,19 @@ pub(super) struct EventCounter<'a> {
 
 impl<'a> EventCounter<'a> {
     /// Starts the run with `journal` as its inputs.
-    pub fn new(run: &'a PlannedRun<'a>, journal: Vec<TimedInput>) -> EventCounter<'a> {
+    pub(crate) fn new(run: &'a PlannedRun<'a>, journal: Vec<TimedInput>) -> EventCounter<'a> {
         let mut sink = TraceSink::new(TraceLevel::Nothing);
         let world = build_simulation::world(run.scenario, run.seed, &mut sink);
         EventCounter { run, driver: Driver::new(world, journal), sink }
     }
 
-    pub fn events(&self) -> u64 {
+    pub(crate) fn events(&self) -> u64 {
         self.driver.position().steps
     }
 
     /// Simulates up to `until`. Returns whether it got there with at most `events_max` events since
     /// the start of the run.
-    pub fn advance(&mut self, until: Instant, events_max: u64) -> bool {
+    pub(crate) fn advance(&mut self, until: Instant, events_max: u64) -> bool {
         let mut next_update = self.events();
         while self.events() <= events_max {
             if self.events() >= next_update {

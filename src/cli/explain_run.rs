@@ -55,7 +55,7 @@ const EVENTS_PER_UPDATE: u64 = 200_000;
 /// A cause chain, plus when each error cleared and how the failure's probability changed during the
 /// run.
 #[derive(Debug)]
-pub struct ExplainedChain {
+pub(crate) struct ExplainedChain {
     pub chain: Chain,
     /// The time at which each error of the chain cleared, or `None` if that is not known.
     pub cleared_at: Vec<Option<Instant>>,
@@ -81,7 +81,7 @@ struct Selection {
 
 /// Returns the cause chains of a run, oldest first. They explain its failures, and the errors that
 /// a mechanism *contained*, that is, stopped from causing a failure.
-pub fn chains(session: &Session) -> Vec<ExplainedChain> {
+pub(crate) fn chains(session: &Session) -> Vec<ExplainedChain> {
     let selection = select_worst_episodes(session);
     let mut chains = Vec::new();
     for episode in &selection.episodes {
@@ -262,7 +262,7 @@ fn all_blamed_faults(chains: &[ExplainedChain]) -> BTreeSet<FaultId> {
 
 /// Returns the faults named in the cause chains, plus any configuration fault that helped. A
 /// configuration fault helped if it turned on a mechanism that stopped an error from spreading.
-pub fn involved_faults(session: &Session, chains: &[ExplainedChain]) -> BTreeSet<FaultId> {
+pub(crate) fn involved_faults(session: &Session, chains: &[ExplainedChain]) -> BTreeSet<FaultId> {
     let helpful_mechanisms: BTreeSet<&str> = chains
         .iter()
         .flat_map(|explained| &explained.chain.containment)
@@ -285,7 +285,7 @@ pub fn involved_faults(session: &Session, chains: &[ExplainedChain]) -> BTreeSet
 }
 
 /// Estimates, for the first few failures, how the probability of the failure changed over time.
-pub fn add_probabilities(session: &Session, chains: &mut [ExplainedChain]) {
+pub(crate) fn add_probabilities(session: &Session, chains: &mut [ExplainedChain]) {
     let blamed_failures = chains
         .iter_mut()
         .filter(|explained| explained.is_failure() && !explained.chain.faults.is_empty());
@@ -298,7 +298,7 @@ pub fn add_probabilities(session: &Session, chains: &mut [ExplainedChain]) {
 
 /// Reruns the session with each candidate remedy: a change that may prevent the failures. Returns
 /// `None` if nothing failed.
-pub fn remedies(session: &Session, chains: &[ExplainedChain]) -> Option<Remedies> {
+pub(crate) fn remedies(session: &Session, chains: &[ExplainedChain]) -> Option<Remedies> {
     if !chains.iter().any(ExplainedChain::is_failure) {
         return None;
     }

@@ -9,7 +9,7 @@ use super::print_error;
 
 /// Checks a failing file again with its scenario names pinned to each earlier release. If its text
 /// then `passes`, prints a warning that says how to pin them, and returns `true`.
-pub fn accept_with_warning(file: &str, text: &str, passes: impl Fn(&str) -> bool) -> bool {
+pub(crate) fn accept_with_warning(file: &str, text: &str, passes: impl Fn(&str) -> bool) -> bool {
     let pinned_versions = revisions::pinned_versions(text);
     let Some(version) = pinned_versions.into_iter().find(|version| passes(&version.text)) else {
         return false;

@@ -10,7 +10,7 @@ use super::output::text_layout::{definitions, paragraph};
 use crate::tui::input::command::Command;
 
 /// Text that follows the list of subcommands in both the short and the long help.
-pub const AFTER_HELP: &str = "\
+pub(crate) const AFTER_HELP: &str = "\
 Without a command, faultlab opens the home screen.
 Exit codes: 0 on success, 1 if an expectation fails or an SLO is missed, 2 for invalid input.";
 
@@ -51,7 +51,7 @@ const OTHER_LOCATIONS: &str = "XDG_CONFIG_HOME and XDG_DATA_HOME override the de
 const ACTIONS_HEADING: &str = "Actions for keys.ron";
 
 /// Returns the text after the commands in the long help.
-pub fn long_text() -> String {
+pub(crate) fn long_text() -> String {
     let mut text = format!("{AFTER_HELP}\n");
     for Section { heading, lines } in SECTIONS {
         let _ = write!(text, "\n{heading}:\n{}", definitions(2, lines));
@@ -63,7 +63,7 @@ pub fn long_text() -> String {
 
 /// Returns the manual page's sections on files, environment variables and key actions, in roff
 /// format.
-pub fn man_page_sections() -> Roff {
+pub(crate) fn man_page_sections() -> Roff {
     let mut page = Roff::new();
     for Section { heading, lines } in SECTIONS {
         add_man_section(&mut page, heading, lines);

@@ -46,7 +46,7 @@ type CallbackResult<T> = std::result::Result<T, String>;
 
 /// Display options, accepted before or after the subcommand.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub struct DisplayOptions {
+pub(crate) struct DisplayOptions {
     /// The colour theme: default, light, projector, terminal, high-contrast, colour-blind-safe
     #[arg(long, value_name = "NAME", value_parser = parse_theme)]
     theme: Option<String>,
@@ -61,7 +61,7 @@ pub struct DisplayOptions {
 impl DisplayOptions {
     /// Merges these options with `before`, the options given before the subcommand. A theme in
     /// `self` takes precedence.
-    pub fn or(self, before: DisplayOptions) -> DisplayOptions {
+    pub(crate) fn or(self, before: DisplayOptions) -> DisplayOptions {
         DisplayOptions {
             theme: self.theme.or(before.theme),
             ascii: self.ascii || before.ascii,
@@ -70,7 +70,7 @@ impl DisplayOptions {
     }
 
     /// Defaults to the projector theme if no theme was chosen.
-    pub fn for_projector(self) -> DisplayOptions {
+    pub(crate) fn for_projector(self) -> DisplayOptions {
         DisplayOptions {
             theme: self.theme.or_else(|| Some(talk_rehearsal::THEME.to_owned())),
             ..self
@@ -89,7 +89,7 @@ fn parse_theme(name: &str) -> std::result::Result<String, String> {
 
 /// Runs the terminal UI until the user quits. `lesson_paths` are the files and directories of the
 /// user's own lessons.
-pub fn open(
+pub(crate) fn open(
     start: StartScreen,
     lesson_paths: Vec<PathBuf>,
     display: DisplayOptions,
@@ -106,7 +106,7 @@ pub fn open(
 
 /// Like [`open`], but starts at the screen that `prepare` opens. If there is no terminal, the error
 /// message suggests `headless_alternative`.
-pub fn open_with(
+pub(crate) fn open_with(
     lesson_paths: Vec<PathBuf>,
     display: DisplayOptions,
     headless_alternative: &str,
@@ -131,7 +131,7 @@ fn run(
 }
 
 /// Builds the options of the UI from the flags, the environment and the configuration files.
-pub fn options(lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> StartupOptions {
+pub(crate) fn options(lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> StartupOptions {
     // If the keymap cannot be read, start with the default keys and show the error as a notice.
     let mut keymap = None;
     let mut notice = None;
@@ -292,7 +292,7 @@ fn resolve_entry(kind: EntryKind, name: &str) -> CallbackResult<StartScreen> {
 }
 
 /// Resolves a command-line argument to a [`StartScreen`], applying the setting overrides.
-pub fn resolve_start(
+pub(crate) fn resolve_start(
     argument: &str,
     seed: Option<u64>,
     settings: &[String],

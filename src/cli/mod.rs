@@ -52,15 +52,15 @@ use crate::cli::files::FileError;
 use crate::tui::screen_context::startup_options::StartScreen;
 
 /// Exit code for a run that did not meet its expectations.
-pub const NOT_AS_EXPECTED: u8 = 1;
+pub(crate) const NOT_AS_EXPECTED: u8 = 1;
 /// Exit code for invalid input.
-pub const BAD_INPUT: u8 = 2;
+pub(crate) const BAD_INPUT: u8 = 2;
 
 /// A terminal lab for learning how distributed systems fail, by injecting faults.
 #[derive(Debug, Parser)]
 #[command(name = "faultlab", version, max_term_width = output::text_layout::WIDTH)]
 #[command(after_help = help_epilogue::AFTER_HELP, after_long_help = help_epilogue::long_text())]
-pub struct Cli {
+pub(crate) struct Cli {
     /// Also list the lessons in this directory, and reload them when they change
     #[arg(long, value_name = "FOLDER")]
     lessons: Option<PathBuf>,

@@ -24,7 +24,7 @@ pub(super) const LOCK: &str = "progress.lock";
 static DAMAGE_WARNINGS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// Reads the saved progress of all lessons, skipping unreadable files.
-pub fn load_all(folder: &Path) -> BTreeMap<String, LessonProgress> {
+pub(crate) fn load_all(folder: &Path) -> BTreeMap<String, LessonProgress> {
     let _lock = files::lock(&folder.join(LOCK));
     load_progress_files(folder).progress.lessons
 }
@@ -34,7 +34,7 @@ pub fn load_all(folder: &Path) -> BTreeMap<String, LessonProgress> {
 /// # Errors
 /// Fails if no progress was found for the lesson and a file that might contain some could not be
 /// read.
-pub fn load(folder: &Path, lesson: &str) -> Result<LessonProgress, String> {
+pub(crate) fn load(folder: &Path, lesson: &str) -> Result<LessonProgress, String> {
     let _lock = files::lock(&folder.join(LOCK));
     let mut loaded = load_progress_files(folder);
     match (loaded.progress.lessons.remove(lesson), loaded.warning) {
@@ -48,7 +48,7 @@ pub fn load(folder: &Path, lesson: &str) -> Result<LessonProgress, String> {
 ///
 /// # Errors
 /// Fails if the file cannot be written. Also reports a damaged file that was moved aside.
-pub fn save(folder: &Path, lesson: &str, update: &LessonProgress) -> Result<(), String> {
+pub(crate) fn save(folder: &Path, lesson: &str, update: &LessonProgress) -> Result<(), String> {
     let _finishes_before_exit = WriteGuard::new();
     let _lock = files::lock(&folder.join(LOCK));
     let LoadedProgress { mut progress, merged_files, write_path, warning } =
@@ -151,7 +151,7 @@ fn remember_damage(warning: &str) {
 }
 
 /// Lists the warnings about damaged files so far, for the command to print when it ends.
-pub fn damage_warnings() -> Vec<String> {
+pub(crate) fn damage_warnings() -> Vec<String> {
     DAMAGE_WARNINGS.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 

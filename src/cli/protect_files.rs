@@ -20,7 +20,7 @@ pub(super) struct Output<'a> {
 
 impl<'a> Output<'a> {
     /// Returns the output of an option, if the option was given.
-    pub fn of(option: &'static str, path: Option<&'a Path>) -> Option<Output<'a>> {
+    pub(crate) fn of(option: &'static str, path: Option<&'a Path>) -> Option<Output<'a>> {
         path.map(|path| Output { option, path })
     }
 }

@@ -137,7 +137,7 @@ impl Protection {
 impl ProtectionEffect {
     /// Reruns `session` with `settings`, in the syntax of `--set`. Returns `None` unless the rerun
     /// is clearly worse.
-    pub fn of(session: &Session, settings: &str) -> Option<ProtectionEffect> {
+    pub(crate) fn of(session: &Session, settings: &str) -> Option<ProtectionEffect> {
         let with = session.service_levels()?.levels(session.clock()).overall().whole_run;
 
         // Rerun with the same seed, up to the time that the original run has reached.
@@ -183,7 +183,7 @@ impl fmt::Display for ProtectionEffect {
 }
 
 impl ProtectiveDefault {
-    pub fn to_json(&self) -> Value {
+    pub(crate) fn to_json(&self) -> Value {
         json!({"set": self.protection.disabling_setting(), "without": stats(&self.effect.without)})
     }
 }

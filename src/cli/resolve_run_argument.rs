@@ -32,7 +32,7 @@ const UNTIL_MAX: Span = Span::secs(3_600);
 
 /// A run as the command line selects it.
 #[derive(Debug)]
-pub struct Resolved {
+pub(crate) struct Resolved {
     pub source: RunSource,
     /// The historical incident that the argument names or that its scenario models.
     pub incident: Option<&'static Incident>,
@@ -49,7 +49,7 @@ impl Resolved {
 
 /// Resolves a command-line argument as [`read`] does, and also finds the built-in incident that the
 /// run models, and the seed to use.
-pub fn resolve(argument: &str, requested_seed: Option<u64>) -> Result<Resolved> {
+pub(crate) fn resolve(argument: &str, requested_seed: Option<u64>) -> Result<Resolved> {
     let Resolved { source, mut incident, seed: saved_seed } = read(argument)?;
     let mut seed = requested_seed;
     match &source {
@@ -66,7 +66,7 @@ pub fn resolve(argument: &str, requested_seed: Option<u64>) -> Result<Resolved> 
 }
 
 /// Like [`read`], but returns only the scenario or replay.
-pub fn read_source(argument: &str) -> Result<RunSource> {
+pub(crate) fn read_source(argument: &str) -> Result<RunSource> {
     Ok(read(argument)?.source)
 }
 
@@ -75,7 +75,7 @@ pub fn read_source(argument: &str) -> Result<RunSource> {
 ///
 /// Built-in names take precedence over files. They are matched loosely (ignoring case and
 /// separators) unless the argument looks like a file path.
-pub fn read(argument: &str) -> Result<Resolved> {
+pub(crate) fn read(argument: &str) -> Result<Resolved> {
     if token::is_meant(argument) {
         let replay = Replay::from_token(argument)?;
         return Ok(Resolved::without_defaults(RunSource::Replay(Box::new(replay))));
@@ -148,7 +148,7 @@ pub enum Until {
 }
 
 impl Until {
-    pub fn parse(text: &str) -> std::result::Result<Until, String> {
+    pub(crate) fn parse(text: &str) -> std::result::Result<Until, String> {
         if text.contains(':') {
             Ok(Until::Utc(text.to_owned()))
         } else {
@@ -157,7 +157,7 @@ impl Until {
     }
 
     /// Converts the time to simulated time. A UTC time needs the `incident` that the run models.
-    pub fn resolve(&self, incident: Option<&Incident>) -> Result<Instant> {
+    pub(crate) fn resolve(&self, incident: Option<&Incident>) -> Result<Instant> {
         match (self, incident) {
             (Until::Simulated(at), _) => Ok(*at),
             (Until::Utc(time), Some(incident)) => Ok(incident.parse_instant(time)?),
@@ -177,7 +177,7 @@ pub enum Position {
 }
 
 impl Position {
-    pub fn parse(text: &str) -> std::result::Result<Position, String> {
+    pub(crate) fn parse(text: &str) -> std::result::Result<Position, String> {
         match text.parse::<usize>() {
             Ok(step) if step > 0 => Ok(Position::Step(step)),
             _ => Until::parse(text).map(Position::Time),
@@ -185,7 +185,7 @@ impl Position {
     }
 
     /// Returns the position as a time in a run. Fails if it is a step number.
-    pub fn time(&self, incident: Option<&Incident>) -> Result<Instant> {
+    pub(crate) fn time(&self, incident: Option<&Incident>) -> Result<Instant> {
         match self {
             Position::Time(time) => time.resolve(incident),
             Position::Step(step) => {
@@ -195,7 +195,7 @@ impl Position {
     }
 
     /// Returns the start of the step of `talk` that the position names. Fails if it is a time.
-    pub fn step(&self, talk: &Talk) -> Result<TalkPosition> {
+    pub(crate) fn step(&self, talk: &Talk) -> Result<TalkPosition> {
         let Position::Step(step) = self else {
             let count = talk.slides.len();
             let message =
@@ -220,7 +220,7 @@ pub(super) fn scenario_text(argument: &str) -> Option<String> {
 /// Returns whether an argument refers to a file: one has that name, or it has an extension or a
 /// directory. The bare name of a folder does not count, so that a folder called `raft` does not
 /// hide the built-in `raft`.
-pub fn is_file(argument: &str) -> bool {
+pub(crate) fn is_file(argument: &str) -> bool {
     let path = Path::new(argument);
     // `.` and `..` have no file name, so they are not the bare name of a folder.
     let is_folder_name = path.is_dir() && path.file_name().is_some();

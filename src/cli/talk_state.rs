@@ -17,7 +17,7 @@ pub(super) const COMMAND_FILE: &str = "talk-asked";
 const COMMAND_BYTES_MAX: u64 = 200;
 
 /// Reads the saved position of the last talk, if any.
-pub fn load() -> Option<SavedTalk> {
+pub(crate) fn load() -> Option<SavedTalk> {
     let path = state_path()?;
     match files::read_kept(&path, |text| read_ron(&path.display().to_string(), text)) {
         ReadResult::Read(state) => Some(state),
@@ -26,7 +26,7 @@ pub fn load() -> Option<SavedTalk> {
 }
 
 /// Saves a talk's position, with the current time and the time at which the talk began.
-pub fn save(state: &SavedTalk) -> std::result::Result<(), String> {
+pub(crate) fn save(state: &SavedTalk) -> std::result::Result<(), String> {
     // Without a data directory, skip saving. The talk still works, but `faultlab notes` cannot
     // follow it.
     let Some(path) = state_path() else { return Ok(()) };
@@ -41,7 +41,7 @@ pub fn save(state: &SavedTalk) -> std::result::Result<(), String> {
 }
 
 /// Removes the saved position.
-pub fn clear() {
+pub(crate) fn clear() {
     if let Some(path) = state_path() {
         files::remove(&path);
     }
@@ -49,7 +49,7 @@ pub fn clear() {
 
 /// Sends a command to the talk running in another window. Returns `false` if it cannot be sent yet,
 /// because the talk has not read the previous command.
-pub fn try_send_command(command: &str) -> Result<bool> {
+pub(crate) fn try_send_command(command: &str) -> Result<bool> {
     // Without a data directory, drop the command. Report it as sent, so that it is not retried.
     let Some(path) = command_path() else { return Ok(true) };
     if path.exists() {
@@ -60,7 +60,7 @@ pub fn try_send_command(command: &str) -> Result<bool> {
 }
 
 /// Reads and removes the pending command from the speaker notes window, if any.
-pub fn take_command() -> Option<String> {
+pub(crate) fn take_command() -> Option<String> {
     let path = command_path()?;
     let command = files::read_if_there(&path, COMMAND_BYTES_MAX).ok().flatten()?;
     files::remove(&path);
@@ -68,7 +68,7 @@ pub fn take_command() -> Option<String> {
 }
 
 /// Returns the current time in seconds since the Unix epoch.
-pub fn unix_seconds() -> u64 {
+pub(crate) fn unix_seconds() -> u64 {
     UNIX_EPOCH.elapsed().map_or(0, |elapsed| elapsed.as_secs())
 }
 

@@ -18,7 +18,7 @@ const POLL_TIMEOUT: Duration = Duration::from_millis(4);
 pub(crate) struct Background<T>(Receiver<T>);
 
 impl<T: Send + 'static> Background<T> {
-    pub fn start(compute: impl Fn() -> T + Send + Sync + 'static) -> Background<T> {
+    pub(crate) fn start(compute: impl Fn() -> T + Send + Sync + 'static) -> Background<T> {
         let (sender, receiver) = mpsc::channel();
         // A failed `spawn` drops its closure, so share the work in order to still run it here.
         let work: Arc<dyn Fn() + Send + Sync> = Arc::new(move || _ = sender.send(compute()));
@@ -32,7 +32,7 @@ impl<T: Send + 'static> Background<T> {
     }
 
     /// Waits briefly, and returns the value if it is ready. The value is returned only once.
-    pub fn poll(&mut self) -> Option<T> {
+    pub(crate) fn poll(&mut self) -> Option<T> {
         let receiver = &self.0;
         // Call `try_recv` first, because `recv_timeout` needs a clock and the web build has none.
         // There, `start` has already sent the value.

@@ -34,7 +34,7 @@ const SIZE_MAX: (u16, u16) = (400, 200);
 
 /// A request from the page's JavaScript to the WebAssembly module.
 #[derive(Deserialize)]
-pub enum Request {
+pub(crate) enum Request {
     Open(PageOptions),
     Key {
         name: String,
@@ -72,7 +72,7 @@ pub enum Request {
 /// Startup parameters from the browser: the URL fragment (`word`), stored progress (`kept`), the
 /// date, size and theme, and the reduced-motion preference (`calm`).
 #[derive(Deserialize)]
-pub struct PageOptions {
+pub(crate) struct PageOptions {
     word: String,
     kept: Option<String>,
     today: u32,
@@ -123,7 +123,7 @@ pub struct Page {
 }
 
 impl Page {
-    pub fn open(opened: PageOptions, now: fn() -> f64) -> Page {
+    pub(crate) fn open(opened: PageOptions, now: fn() -> f64) -> Page {
         storage::set_today(opened.today);
         // The page reports progress that cannot be read, when it sets it aside.
         _ = opened.kept.map(|kept| storage::merge_progress(&kept));
@@ -138,7 +138,7 @@ impl Page {
     }
 
     /// Handles a request and returns the screen changes as JSON.
-    pub fn handle(&mut self, request: Request) -> String {
+    pub(crate) fn handle(&mut self, request: Request) -> String {
         match request {
             Request::Open(_) => {}
             Request::Key { name, shift } => {
@@ -263,7 +263,7 @@ impl Page {
     }
 
     /// Draws the screen and returns the changes since the previous frame as JSON.
-    pub fn draw(&mut self) -> String {
+    pub(crate) fn draw(&mut self) -> String {
         let state = &mut self.state;
         if state.home.listed.is_none() {
             controllers::open_home_selection::list(state);

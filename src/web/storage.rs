@@ -33,7 +33,7 @@ thread_local! {
 }
 
 /// Returns the TUI options for the web build.
-pub fn options() -> StartupOptions {
+pub(crate) fn options() -> StartupOptions {
     StartupOptions {
         list_home_entries: || STORAGE.with_borrow(listed),
         open,
@@ -74,30 +74,30 @@ fn save_progress(storage: &mut Storage, lesson: &str, progress: &LessonProgress)
 }
 
 /// Sets the current date in days since 1970.
-pub fn set_today(today: u32) {
+pub(crate) fn set_today(today: u32) {
     STORAGE.with_borrow_mut(|storage| storage.today = today);
 }
 
 /// Merges progress stored by the browser, possibly from another window. Fails if it is invalid.
-pub fn merge_progress(kept: &str) -> Result<(), String> {
+pub(crate) fn merge_progress(kept: &str) -> Result<(), String> {
     let progress = Progress::read(kept).map_err(|damage| damage.to_string())?;
     STORAGE.with_borrow_mut(|storage| storage.progress.merge(progress));
     Ok(())
 }
 
-pub fn progress() -> String {
+pub(crate) fn progress() -> String {
     STORAGE.with_borrow(|storage| storage.progress.write())
 }
 
 /// Returns the serialised progress if it has changed since the last call.
-pub fn take_unsaved_progress() -> Option<String> {
+pub(crate) fn take_unsaved_progress() -> Option<String> {
     STORAGE.with_borrow_mut(|storage| {
         std::mem::take(&mut storage.is_dirty).then(|| storage.progress.write())
     })
 }
 
 /// Adds a user's lesson, replacing any earlier one with the same name.
-pub fn put_lesson(name: &str, text: String) {
+pub(crate) fn put_lesson(name: &str, text: String) {
     STORAGE.with_borrow_mut(|storage| {
         storage.lessons.retain(|lesson| lesson.name != name);
         storage.lessons.push(UserLessonFile { name: name.to_owned(), text: Ok(text) });

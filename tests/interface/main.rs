@@ -3,6 +3,7 @@
 mod architecture;
 mod common;
 mod emoji;
+mod library;
 #[cfg(unix)]
 mod pty;
 mod scratch;

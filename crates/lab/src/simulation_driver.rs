@@ -45,7 +45,7 @@ impl Driver {
     }
 
     /// Reseeds the random number generators for the rest of the run.
-    pub fn reseed(&mut self, salt: u64) {
+    pub(crate) fn reseed(&mut self, salt: u64) {
         self.world.reseed(salt);
     }
 
@@ -103,7 +103,7 @@ impl Driver {
     }
 
     /// Like [`Driver::step`]. If the step is an input, shows it to `before_input` first.
-    pub fn step_with(
+    pub(crate) fn step_with(
         &mut self,
         until: Instant,
         sink: &mut TraceSink,

@@ -20,7 +20,7 @@ pub enum Address {
 
 impl Address {
     /// The largest number that an address may have.
-    pub const LARGEST: u16 = 10_000;
+    pub(crate) const LARGEST: u16 = 10_000;
 
     /// Returns whether this is a member of the cluster.
     pub const fn is_node(self) -> bool {

@@ -35,13 +35,13 @@ impl Identity {
     /// original's effects. Two nodes could then draw the same election timeouts and split the vote
     /// forever.
     #[must_use]
-    pub const fn twin(self) -> Identity {
+    pub(crate) const fn twin(self) -> Identity {
         Identity(mix(self.0.rotate_left(32) ^ GOLDEN_GAMMA))
     }
 
     /// Derives the identity for a second draw with the same purpose. It is independent of this
     /// event's effects, and of its copy.
-    pub const fn redraw(self) -> Identity {
+    pub(crate) const fn redraw(self) -> Identity {
         Identity(mix(self.0.rotate_left(16) ^ GOLDEN_GAMMA))
     }
 }
@@ -129,7 +129,7 @@ impl KeyedRng {
         KeyedRng { seed }
     }
 
-    pub const fn seed(self) -> u64 {
+    pub(crate) const fn seed(self) -> u64 {
         self.seed
     }
 

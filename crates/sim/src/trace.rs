@@ -62,12 +62,12 @@ impl Causes {
     }
 
     #[inline]
-    pub fn from_slice(parents: &[CausalParent]) -> Causes {
+    pub(crate) fn from_slice(parents: &[CausalParent]) -> Causes {
         Causes(SmallVec::from(parents))
     }
 
     #[inline]
-    pub fn push(&mut self, parent: CausalParent) {
+    pub(crate) fn push(&mut self, parent: CausalParent) {
         self.0.push(parent);
     }
 }
@@ -135,7 +135,10 @@ pub enum CallLeg {
 
 impl EventKind {
     /// Creates the event that records that a primitive of `fault` was applied.
-    pub const fn primitive_applied(fault: FaultId, primitive: Arc<FaultPrimitive>) -> EventKind {
+    pub(crate) const fn primitive_applied(
+        fault: FaultId,
+        primitive: Arc<FaultPrimitive>,
+    ) -> EventKind {
         EventKind::PrimitiveApplied { fault, primitive }
     }
 

@@ -85,7 +85,7 @@ enum Outcome {
 }
 
 /// Checks every file, continuing after failures, and returns the highest exit code.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let mut codes = Vec::new();
     if args.paths.is_empty() {
         codes.push(check_builtin_files(args.seed)?);

@@ -15,7 +15,7 @@ pub struct Args {
 }
 
 /// Prints the completion script for the chosen shell.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut Cli::command(), "faultlab", &mut script);
     print(String::from_utf8_lossy(&script))?;

@@ -32,11 +32,15 @@ pub struct Args {
     #[arg(long, value_name = "OPTION=VALUE", num_args = 1.., requires = "name")]
     set: Vec<String>,
     #[command(flatten)]
-    pub display: DisplayOptions,
+    pub(crate) display: DisplayOptions,
 }
 
 /// Lists the briefs (`--list`), tests one design (`--set`), or else opens the challenge on screen.
-pub fn run(args: &Args, lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> Result<ExitCode> {
+pub(crate) fn run(
+    args: &Args,
+    lesson_paths: Vec<PathBuf>,
+    display: DisplayOptions,
+) -> Result<ExitCode> {
     let brief = args.name.as_deref().map(design::find).transpose()?;
     if args.list {
         print(brief.map_or_else(list_briefs, describe_brief))?;

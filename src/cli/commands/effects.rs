@@ -46,7 +46,7 @@ pub struct Args {
 }
 
 /// Runs the protocol with and without each mechanism, and prints the comparison.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let protocol = name_lookup::protocol(&args.protocol)?;
     let runs =
         Runs::new(protocol, Trials { count: args.seeds, seed: args.seed, threads: core_count() })?;

@@ -39,7 +39,7 @@ pub struct Args {
 }
 
 /// Runs the experiment and prints the results.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     if let Some(incident) = find_incident(&args.name)? {
         return run_incident(incident, args);
     }

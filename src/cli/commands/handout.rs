@@ -66,7 +66,7 @@ impl Sheet<'_> {
 }
 
 /// Prints the requested sheets, or writes them and their images to the `--pictures` directory.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let NamedTalk { name, talk } = present::load_talk(&args.talk)?;
     // Warn of lines that have no effect, on every slide of the talk.
     let last_slide = usize::MAX;

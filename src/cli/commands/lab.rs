@@ -28,11 +28,11 @@ pub struct Args {
     #[arg(long, conflicts_with = "talk")]
     manual: bool,
     #[command(flatten)]
-    pub display: launch_tui::DisplayOptions,
+    pub(crate) display: launch_tui::DisplayOptions,
 }
 
 /// Resolves the arguments to the run that the lab opens.
-pub fn start(args: &Args) -> Result<StartScreen> {
+pub(crate) fn start(args: &Args) -> Result<StartScreen> {
     if let Some(wanted) = &args.talk {
         let talk = super::present::load_talk(wanted)?.talk;
         return Ok(builtin_content::open_homework(&talk, args.seed)?);

@@ -31,7 +31,7 @@ pub struct Args {
 }
 
 /// Tests each claimed relation between failure models by simulation, and prints the results.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let trials = Trials { count: args.trials, seed: args.seed, threads: core_count() };
     let mut results: Vec<Proved> = Vec::new();
     for arrow in ARROWS {

@@ -27,12 +27,12 @@ pub struct Args {
     #[arg(long, value_name = "FOLDER")]
     lessons: Option<PathBuf>,
     #[command(flatten)]
-    pub display: launch_tui::DisplayOptions,
+    pub(crate) display: launch_tui::DisplayOptions,
 }
 
 /// Resolves the lesson to open, or the home screen if none is given. Any lesson directory or file
 /// in the arguments is added to `lesson_paths`, the paths of user-written lessons.
-pub fn start(args: &Args, lesson_paths: &mut Vec<PathBuf>) -> Result<StartScreen> {
+pub(crate) fn start(args: &Args, lesson_paths: &mut Vec<PathBuf>) -> Result<StartScreen> {
     lesson_paths.extend(check_folder(args.lessons.clone())?);
     let Some(wanted) = args.lesson.as_deref() else { return Ok(StartScreen::Home) };
     if is_file(wanted) {
@@ -89,7 +89,7 @@ fn start_file(file: &Path) -> Result<StartScreen> {
 
 /// Checks the lesson directory that the user gave, if any, and returns it as a list of zero or one
 /// paths. Fails if the directory cannot be read or contains no lessons.
-pub fn check_folder(folder: Option<PathBuf>) -> Result<Vec<PathBuf>> {
+pub(crate) fn check_folder(folder: Option<PathBuf>) -> Result<Vec<PathBuf>> {
     let Some(folder) = folder else { return Ok(Vec::new()) };
     // List the folder only to get the error if it cannot be read.
     files::by_name(&folder, EXTENSION)?;
@@ -101,7 +101,7 @@ pub fn check_folder(folder: Option<PathBuf>) -> Result<Vec<PathBuf>> {
 }
 
 /// Reads user-written lessons from the given files and directories.
-pub fn read_user_lessons(paths: &[PathBuf]) -> Vec<UserLessonFile> {
+pub(crate) fn read_user_lessons(paths: &[PathBuf]) -> Vec<UserLessonFile> {
     let mut lessons: Vec<UserLessonFile> = Vec::new();
     for path in paths {
         // A path that cannot be listed as a folder is taken to be a single lesson file.

@@ -45,7 +45,7 @@ pub struct Args {
 }
 
 /// Prints one URL per argument.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let page = configured_web_url::resolve_url(args.page.as_deref())?;
     if let Some(name) = &args.talk {
         let fragment = format!("{HOMEWORK_LINK}{name}");

@@ -32,7 +32,7 @@ struct ListItem {
 }
 
 /// Lists the experiments with their parameters.
-pub fn experiments(args: Args) -> Result<ExitCode> {
+pub(crate) fn experiments(args: Args) -> Result<ExitCode> {
     print_list("experiments", experiments::all().map(experiment_item).collect(), args)
 }
 
@@ -61,7 +61,7 @@ fn experiment_item(experiment: &Experiment) -> ListItem {
 }
 
 /// Lists the lessons in course order.
-pub fn lessons(args: Args) -> Result<ExitCode> {
+pub(crate) fn lessons(args: Args) -> Result<ExitCode> {
     let mut items = Vec::new();
     for &(name, text) in LESSONS {
         let lesson = read_lesson(name, text)?;
@@ -73,7 +73,7 @@ pub fn lessons(args: Args) -> Result<ExitCode> {
 }
 
 /// Lists the failure classes with their variants.
-pub fn classes(args: Args) -> Result<ExitCode> {
+pub(crate) fn classes(args: Args) -> Result<ExitCode> {
     if !args.json {
         print(format_args!("{CATALOGUE_CAPTION}\nEach variant is listed with its two keys.\n\n"))?;
     }
@@ -117,7 +117,7 @@ fn variant_json(variant: &Variant) -> Value {
 }
 
 /// Lists the built-in scenarios.
-pub fn scenarios(args: Args) -> Result<ExitCode> {
+pub(crate) fn scenarios(args: Args) -> Result<ExitCode> {
     let mut items = Vec::new();
     for &(name, text) in faultlab_assets::SCENARIOS {
         let description = read_scenario(name, text)?.title;

@@ -16,7 +16,7 @@ pub struct Args {
 }
 
 /// Prints the manual page.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let mut program = Cli::command();
     program.build();
     let mut page = Vec::new();

@@ -59,7 +59,7 @@ const LEGEND: &str = "● scripted to hold   ○ scripted to break   ◐ some of
                       · no scenario        ! unexpected result\n";
 
 /// Runs the selected scenarios, and prints their results.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let demand = args.demand.as_deref().map(parse_demand).transpose()?;
     let selected = select_cells(args.protocol.as_deref(), demand)?;
     let threads = args.threads.map_or_else(core_count, usize::from);

@@ -52,7 +52,7 @@ pub struct Args {
 }
 
 /// Lists the mechanisms, or describes one.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let name = args.name.join(" ");
     let chosen = if name.is_empty() { mechanisms::all().collect() } else { vec![find(&name)?] };
     if args.json {

@@ -29,7 +29,7 @@ pub struct Args {
 }
 
 /// Creates a file from the chosen template, and prints the command that opens it.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let (default_file, text, next_step) = match args.what {
         Template::Mesh => {
             ("mesh.ron", faultlab_assets::SCENARIO_TEMPLATE, "Run it with: faultlab run")

@@ -42,11 +42,15 @@ pub struct Args {
     #[arg(long, requires = "case")]
     json: bool,
     #[command(flatten)]
-    pub display: DisplayOptions,
+    pub(crate) display: DisplayOptions,
 }
 
 /// Opens a case on the screen, or prints its debrief with `--answer` or `--json`.
-pub fn run(args: &Args, lesson_paths: Vec<PathBuf>, display: DisplayOptions) -> Result<ExitCode> {
+pub(crate) fn run(
+    args: &Args,
+    lesson_paths: Vec<PathBuf>,
+    display: DisplayOptions,
+) -> Result<ExitCode> {
     let number: Option<CaseNumber> = args.case.as_deref().map(str::parse).transpose()?;
     let wants_answer = args.answer || args.json;
     if !wants_answer {

@@ -52,17 +52,17 @@ pub struct Args {
     #[arg(long)]
     check: bool,
     #[command(flatten)]
-    pub display: launch_tui::DisplayOptions,
+    pub(crate) display: launch_tui::DisplayOptions,
 }
 
 /// A talk, with a name that [`load_talk`] accepts to load it again.
-pub struct NamedTalk {
+pub(crate) struct NamedTalk {
     pub name: String,
     pub talk: Talk,
 }
 
 /// Presents a talk, does a dry run of it, or lists the built-in talks.
-pub fn run(
+pub(crate) fn run(
     args: &Args,
     lesson_paths: Vec<PathBuf>,
     display: launch_tui::DisplayOptions,
@@ -103,7 +103,7 @@ fn can_resume(saved: &SavedTalk, name: &str) -> bool {
 }
 
 /// Loads the talk that an argument names: a replay token, a file or a built-in name.
-pub fn load_talk(wanted: &str) -> Result<NamedTalk> {
+pub(crate) fn load_talk(wanted: &str) -> Result<NamedTalk> {
     let loaded = if token::is_meant(wanted) {
         let talk = talks::of_run(&Replay::from_token(wanted)?)?;
         require_talk_within_limit("token", &talk)?;
@@ -297,7 +297,7 @@ fn passes_rehearsal(file: &str, text: &str, seed: u64) -> bool {
 }
 
 /// Formats a duration as minutes and seconds, such as `1:30`.
-pub fn minutes(span: Span) -> String {
+pub(crate) fn minutes(span: Span) -> String {
     let seconds = span.0 / Span::secs(1).0;
     format!("{}:{:02}", seconds / 60, seconds % 60)
 }

@@ -42,7 +42,7 @@ pub struct Args {
 }
 
 /// Lists the protocols, or describes one.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let Some(name) = &args.name else { return list(args.json) };
     let entry = name_lookup::protocol(name)?;
     let description = ProtocolDescription::of(entry)?;

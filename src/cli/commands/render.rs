@@ -101,7 +101,7 @@ pub struct Args {
 }
 
 /// Records the frames, and writes them to the files.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let theme = find_theme(&args.theme)?;
     if let Some(path) = &args.svg {
         require_extension(path, "svg")?;

@@ -11,11 +11,11 @@ pub struct Args {
     #[arg(value_name = "TOKEN|FILE|INCIDENT")]
     replay: String,
     #[command(flatten)]
-    pub display: launch_tui::DisplayOptions,
+    pub(crate) display: launch_tui::DisplayOptions,
 }
 
 /// Resolves the argument to the replay or incident to open.
-pub fn start(args: &Args) -> Result<StartScreen> {
+pub(crate) fn start(args: &Args) -> Result<StartScreen> {
     match launch_tui::resolve_start(&args.replay, None, &[])? {
         start @ (StartScreen::Replay { .. }
         | StartScreen::Reopened { .. }

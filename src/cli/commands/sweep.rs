@@ -53,7 +53,7 @@ pub struct Args {
 }
 
 /// Runs the scenario with each value and prints the results.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let Resolved { source, seed: saved_seed, .. } = resolve_run_argument::read(&args.what)?;
     let seed = args.seed.or(saved_seed).unwrap_or(SEED);
     let RunSource::Scenario(name, file) = source else {

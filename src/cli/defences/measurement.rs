@@ -72,7 +72,7 @@ struct Intervention {
 
 impl Run {
     /// Runs `trial` until `end`, and measures it.
-    pub fn of(scenario: &Scenario, mut trial: Trial, end: Instant) -> Run {
+    pub(crate) fn of(scenario: &Scenario, mut trial: Trial, end: Instant) -> Run {
         let mut run = Run {
             harm: scenario.harm_log(),
             activity: SmallMap::new(),
@@ -143,7 +143,7 @@ impl Run {
     }
 
     /// Returns the hidden error that `switch` is meant to prevent, if this run has it.
-    pub fn hidden_error(&self, switch: Switch) -> Option<Regression> {
+    pub(crate) fn hidden_error(&self, switch: Switch) -> Option<Regression> {
         let property = match switch {
             IDEMPOTENCY => repeated_work::KIND.property,
             "monotonic_clock" | "inbox_first" => false_suspicion::KIND.property,
@@ -158,7 +158,7 @@ impl Run {
     ///
     /// If `other` is harmed too, a rise in bad requests must be large, unless the user has asked
     /// about the mechanism (`is_requested`).
-    pub fn worse_than(
+    pub(crate) fn worse_than(
         &self,
         other: &Run,
         switch: Switch,

@@ -61,7 +61,7 @@ pub(super) enum WhyUnharmed {
 
 impl Defence {
     /// Returns the change that this line suggests, if any.
-    pub const fn fix(&self) -> Option<Change> {
+    pub(crate) const fn fix(&self) -> Option<Change> {
         match *self {
             Defence::Lacking(switch, ..) => Some(Change::Switch { switch, on: true }),
             _ => None,

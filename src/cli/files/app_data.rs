@@ -29,7 +29,7 @@ const RENAME_WAIT: Duration = Duration::from_millis(10);
 ///
 /// # Errors
 /// Fails if the file cannot be written. Its previous contents are then unchanged.
-pub fn write(path: &Path, text: &str) -> Result<(), FileError> {
+pub(crate) fn write(path: &Path, text: &str) -> Result<(), FileError> {
     let _finishes_before_exit = WriteGuard::new();
     let path = &resolve_symlinks(path);
     let to_error = file_error(path, "write");
@@ -54,7 +54,7 @@ fn replace(mut temporary: NamedTempFile, path: &Path, retries: u32) -> io::Resul
 ///
 /// # Errors
 /// Fails if the file cannot be written or all names are taken.
-pub fn write_new(
+pub(crate) fn write_new(
     folder: &Path,
     stem: &str,
     ending: &str,
@@ -128,7 +128,7 @@ fn resolve_symlinks(path: &Path) -> PathBuf {
 /// Waits for other instances of the program, and locks them out until the returned file is dropped.
 /// Returns `None` if the file cannot be created or locked; the caller then proceeds without it.
 #[must_use]
-pub fn lock(path: &Path) -> Option<File> {
+pub(crate) fn lock(path: &Path) -> Option<File> {
     fs::create_dir_all(path.parent()?).ok()?;
     let file = OpenOptions::new().write(true).create(true).truncate(false).open(path).ok()?;
     file.lock().ok()?;
@@ -139,7 +139,7 @@ pub fn lock(path: &Path) -> Option<File> {
 ///
 /// # Errors
 /// Fails if the file cannot be moved or all names are taken.
-pub fn set_aside(path: &Path) -> Result<PathBuf, FileError> {
+pub(crate) fn set_aside(path: &Path) -> Result<PathBuf, FileError> {
     let _finishes_before_exit = WriteGuard::new();
     let path = &resolve_symlinks(path);
     let to_error = file_error(path, "set aside");
@@ -164,13 +164,13 @@ pub fn set_aside(path: &Path) -> Result<PathBuf, FileError> {
 }
 
 /// Removes an obsolete data file. Ignores errors, because a leftover file is harmless.
-pub fn remove(path: &Path) {
+pub(crate) fn remove(path: &Path) {
     let _ = fs::remove_file(path);
 }
 
 /// The result of reading a data file.
 #[derive(Debug)]
-pub enum ReadResult<T> {
+pub(crate) enum ReadResult<T> {
     /// The file was read and parsed.
     Read(T),
     /// The file does not exist.
@@ -182,7 +182,7 @@ pub enum ReadResult<T> {
 }
 
 /// Reads and parses a data file. A damaged file is moved aside and reported.
-pub fn read_kept<T, E: fmt::Display>(
+pub(crate) fn read_kept<T, E: fmt::Display>(
     path: &Path,
     parse: impl FnOnce(&str) -> Result<T, E>,
 ) -> ReadResult<T> {

@@ -27,7 +27,7 @@ use faultlab_lab::Report;
 use faultlab_lab::parse::encoding::{SAVE_AS_UTF8, decode_any_size};
 
 /// Size limit for faultlab's own files, in bytes: about 100 times what any of them needs.
-pub const FILE_MAX_BYTES: u64 = 8 << 20;
+pub(crate) const FILE_MAX_BYTES: u64 = 8 << 20;
 /// Environment variable that overrides the platform's data folder.
 const DATA_VARIABLE: &str = "FAULTLAB_DATA";
 /// Environment variable that overrides the platform's configuration folder.
@@ -37,11 +37,11 @@ const CONFIG_VARIABLE: &str = "FAULTLAB_CONFIG";
 #[derive(Debug)]
 pub struct FileError {
     /// Path of the file or folder.
-    pub path: PathBuf,
+    pub(crate) path: PathBuf,
     /// The operation that failed, such as `read` or `write`.
-    pub doing: &'static str,
+    pub(crate) doing: &'static str,
     /// The reason for the failure, such as the operating system's error message.
-    pub why: String,
+    pub(crate) why: String,
 }
 
 impl fmt::Display for FileError {
@@ -80,12 +80,12 @@ fn is_unsupported(error: &io::Error) -> bool {
 }
 
 /// Returns the folder for data: progress and replays. It need not exist yet.
-pub fn data_folder() -> Option<PathBuf> {
+pub(crate) fn data_folder() -> Option<PathBuf> {
     app_folder(DATA_VARIABLE, |strategy| strategy.data_dir())
 }
 
 /// Returns the configuration folder, which contains the user's keymap. It need not exist yet.
-pub fn config_folder() -> Option<PathBuf> {
+pub(crate) fn config_folder() -> Option<PathBuf> {
     app_folder(CONFIG_VARIABLE, |strategy| strategy.config_dir())
 }
 
@@ -132,7 +132,7 @@ fn decode_text(bytes: &[u8], bytes_max: u64) -> Result<String, String> {
 ///
 /// # Errors
 /// Fails if the file cannot be opened or read.
-pub fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, FileError> {
+pub(crate) fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, FileError> {
     read_limited(path, bytes_max).map_err(file_error(path, "read"))
 }
 
@@ -146,7 +146,7 @@ fn read_limited(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
 ///
 /// # Errors
 /// Fails like `read`, except that a missing file is not an error.
-pub fn read_if_there(path: &Path, bytes_max: u64) -> Result<Option<String>, FileError> {
+pub(crate) fn read_if_there(path: &Path, bytes_max: u64) -> Result<Option<String>, FileError> {
     match fs::metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         _ => read(path, bytes_max).map(Some),
@@ -154,13 +154,13 @@ pub fn read_if_there(path: &Path, bytes_max: u64) -> Result<Option<String>, File
 }
 
 /// Maximum number of folder entries that `by_name` examines.
-pub const LISTED_MAX: usize = 10_000;
+pub(crate) const LISTED_MAX: usize = 10_000;
 
 /// Lists the files in `folder` whose names end with `ending`, sorted by name.
 ///
 /// # Errors
 /// Fails if the folder cannot be read.
-pub fn by_name(folder: &Path, ending: &str) -> Result<Vec<PathBuf>, FileError> {
+pub(crate) fn by_name(folder: &Path, ending: &str) -> Result<Vec<PathBuf>, FileError> {
     let to_error = file_error(folder, "read");
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).map_err(&to_error)?.take(LISTED_MAX) {
@@ -175,7 +175,7 @@ pub fn by_name(folder: &Path, ending: &str) -> Result<Vec<PathBuf>, FileError> {
 
 /// Lists up to `count_max` files in `folder` whose names end with `ending`, newest first, without
 /// hidden files. The list is empty if the folder cannot be read.
-pub fn newest(folder: &Path, ending: &str, count_max: usize) -> Vec<PathBuf> {
+pub(crate) fn newest(folder: &Path, ending: &str, count_max: usize) -> Vec<PathBuf> {
     let Ok(entries) = fs::read_dir(folder) else { return Vec::new() };
     let mut found: Vec<_> = entries
         .flatten()

@@ -39,7 +39,7 @@ pub(crate) struct FolderSearch {
 
 impl FolderSearch {
     /// Searches `root` for the files whose names end with `ending`, in any letter case.
-    pub fn of(root: &Path, ending: &str, is_recursive: bool) -> FolderSearch {
+    pub(crate) fn of(root: &Path, ending: &str, is_recursive: bool) -> FolderSearch {
         let mut search = FolderSearch::default();
         let mut pending = vec![root.to_owned()];
         while let Some(folder) = pending.pop() {

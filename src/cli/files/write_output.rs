@@ -12,7 +12,7 @@ use super::{FileError, file_error};
 ///
 /// # Errors
 /// Fails if the file cannot be opened or written.
-pub fn write_out(path: &Path, text: &str) -> Result<(), FileError> {
+pub(crate) fn write_out(path: &Path, text: &str) -> Result<(), FileError> {
     match write(path, text) {
         // A reader that closes the pipe early, such as `head`, is not an error.
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),

@@ -20,7 +20,7 @@ pub(super) struct Columns {
 }
 
 impl Columns {
-    pub fn of(table: &Table, chosen: &ChosenColumns) -> Result<Columns, String> {
+    pub(crate) fn of(table: &Table, chosen: &ChosenColumns) -> Result<Columns, String> {
         let find_all = |wanted: &[String]| -> Result<Vec<usize>, String> {
             wanted.iter().map(|wanted| find(table, wanted)).collect()
         };
@@ -37,7 +37,7 @@ impl Columns {
     }
 
     /// Returns the student whom a row names, by their ID if the name is missing.
-    pub fn student(&self, row: &Row) -> Option<Student> {
+    pub(crate) fn student(&self, row: &Row) -> Option<Student> {
         let values = |columns: &[usize]| -> Vec<String> {
             let cells = columns.iter().map(|column| row.cell(*column).split_whitespace().join(" "));
             // Microsoft Forms has this word in place of an address that it has not collected.
@@ -49,7 +49,7 @@ impl Columns {
         (!name.is_empty()).then_some(Student { name, id })
     }
 
-    pub fn works(&self, row: &Row) -> Vec<Work> {
+    pub(crate) fn works(&self, row: &Row) -> Vec<Work> {
         // The word keeps a damaged token from being continued by the next cell.
         let text = self.tokens.iter().map(|column| row.cell(*column)).join(" and ");
         let found = tokens::distinct(&text);

@@ -114,7 +114,7 @@ pub(super) fn is_picture(path: &Path) -> bool {
 impl Owner {
     /// Takes the student from a name that Moodle or Canvas has given, or else from the part of
     /// `path` below `folder`.
-    pub fn of(path: &Path, folder: &Path) -> Owner {
+    pub(crate) fn of(path: &Path, folder: &Path) -> Owner {
         if let Some(student) = path.iter().find_map(|part| from_moodle(&part.to_string_lossy())) {
             return Owner { student, is_certain: true };
         }

@@ -43,13 +43,13 @@ const HEADINGS: [(Heading, &str); 8] = [
 const FILLERS: [&str; 8] = ["please", "enter", "paste", "what", "is", "s", "your", "full"];
 
 impl Heading {
-    pub fn of(cell: &str) -> Option<Heading> {
+    pub(crate) fn of(cell: &str) -> Option<Heading> {
         let essence = essence(cell);
         let is_listed = |list: &str| list.split(", ").any(|known| known == essence);
         HEADINGS.iter().find(|(_, list)| is_listed(list)).map(|(heading, _)| *heading)
     }
 
-    pub const fn identifies_student(self) -> bool {
+    pub(crate) const fn identifies_student(self) -> bool {
         matches!(self, Heading::Name | Heading::FirstName | Heading::LastName | Heading::Id)
     }
 }

@@ -19,7 +19,7 @@ pub(super) enum Format {
 }
 
 impl Format {
-    pub fn of(path: &Path) -> Option<Format> {
+    pub(crate) fn of(path: &Path) -> Option<Format> {
         // Apple Mail exports a folder with a file that is called just `mbox`.
         let ending = path.extension().or(path.file_name())?.to_ascii_lowercase();
         match ending.to_str()? {

@@ -49,7 +49,7 @@ pub(crate) struct Student {
 
 impl Student {
     /// Returns a value that is equal for the submissions of one student.
-    pub fn identity(&self) -> (String, String) {
+    pub(crate) fn identity(&self) -> (String, String) {
         // The owner of an address may type their name differently each time.
         let name = if self.id.contains('@') { "" } else { &self.name };
         (name.to_lowercase(), self.id.to_lowercase())

@@ -74,7 +74,7 @@ impl Order {
     }
 
     /// Returns which submission came first, unless the file leaves that open.
-    pub fn compare(&self, other: &Order) -> Option<Ordering> {
+    pub(crate) fn compare(&self, other: &Order) -> Option<Ordering> {
         if self.source != other.source {
             return None;
         }

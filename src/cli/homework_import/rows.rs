@@ -17,11 +17,11 @@ pub(super) struct Row {
 }
 
 impl Row {
-    pub fn cell(&self, column: usize) -> &str {
+    pub(crate) fn cell(&self, column: usize) -> &str {
         self.cells.get(column).map_or("", String::as_str)
     }
 
-    pub fn has_token(&self) -> bool {
+    pub(crate) fn has_token(&self) -> bool {
         self.cells.iter().any(|cell| !tokens::find(cell).is_empty())
     }
 }
@@ -39,7 +39,7 @@ impl Table {
     /// every token in a cell of its own. `chosen` are the headings that the teacher has named.
     ///
     /// Returns `None` if the list is no table, and fails if it is one with unmatched quotes.
-    pub fn of(list: &Joined, chosen: &[&str]) -> Result<Option<Table>, String> {
+    pub(crate) fn of(list: &Joined, chosen: &[&str]) -> Result<Option<Table>, String> {
         let splits = SEPARATORS.map(|separator| split(list, separator));
         for ((rows, flaw), separator) in splits.iter().zip(SEPARATORS) {
             let Some(index) = header_index(rows, chosen) else { continue };
@@ -59,7 +59,7 @@ impl Table {
         Ok(None)
     }
 
-    pub fn width(&self) -> usize {
+    pub(crate) fn width(&self) -> usize {
         self.header.iter().chain(&self.rows).map(|row| row.cells.len()).max().unwrap_or(0)
     }
 }

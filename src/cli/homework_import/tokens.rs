@@ -101,7 +101,7 @@ pub(super) struct Joined {
 }
 
 impl Joined {
-    pub fn of(original: &str) -> Joined {
+    pub(crate) fn of(original: &str) -> Joined {
         let mut joined = Joined { text: String::new(), line_numbers: vec![1] };
         let mut line = 1;
         let mut copied = 0;
@@ -124,7 +124,7 @@ impl Joined {
     }
 
     /// Returns the original number of the line at `index`, which counts from 0.
-    pub fn line_number(&self, index: usize) -> usize {
+    pub(crate) fn line_number(&self, index: usize) -> usize {
         self.line_numbers[index]
     }
 }

@@ -18,7 +18,7 @@ use serde::Serialize;
 use crate::cli::explain_run::ExplainedChain;
 
 #[derive(Debug, Serialize)]
-pub struct ChainJson {
+pub(crate) struct ChainJson {
     finding: FindingJson,
     faults: Vec<CauseJson>,
     errors: Vec<ErrorJson>,
@@ -111,7 +111,7 @@ struct ContainmentJson {
 
 impl ChainJson {
     /// Builds the JSON object for a causal chain and its remedies.
-    pub fn of(
+    pub(crate) fn of(
         explained: &ExplainedChain,
         session: &Session,
         remedies: Option<&Remedies>,

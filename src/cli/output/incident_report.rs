@@ -38,7 +38,7 @@ const STEP_WIDTH_MAX: usize = 45;
 
 /// Formats the text report of a simulated incident: its headline, timeline, figures and sources,
 /// with times in UTC.
-pub fn report(incident: &'static Incident, session: &Session) -> String {
+pub(crate) fn report(incident: &'static Incident, session: &Session) -> String {
     let run = IncidentRun::from_session(incident, session);
     let is_baseline = incident.is_actual_run(session);
 
@@ -175,7 +175,7 @@ fn columns(rows: &[Vec<String>], gap: usize) -> String {
 
 /// The `incident` field of `run --json`.
 #[derive(Serialize)]
-pub struct Json {
+pub(crate) struct Json {
     title: &'static str,
     steps: Vec<StepJson>,
     figures: SmallMap<&'static str, f64>,
@@ -197,7 +197,7 @@ struct StepJson {
 }
 
 impl Json {
-    pub fn of(incident: &'static Incident, session: &Session) -> Json {
+    pub(crate) fn of(incident: &'static Incident, session: &Session) -> Json {
         let run = IncidentRun::from_session(incident, session);
         let steps =
             run.timeline().into_iter().map(|occurrence| StepJson::of(&run, occurrence)).collect();
@@ -236,7 +236,7 @@ impl StepJson {
 
 /// Formats the results of an incident's what-if experiment as a table, with the same labels and
 /// units as the incident's replay screen.
-pub fn experiment(incident: &'static Incident, outcome: &Outcome) -> String {
+pub(crate) fn experiment(incident: &'static Incident, outcome: &Outcome) -> String {
     let trials = english::count(outcome.trials, "seed");
     let has_range = incident.figures.iter().any(|(_, figure)| figure.range.is_some());
     let range = if has_range { ", with the range in brackets" } else { "" };

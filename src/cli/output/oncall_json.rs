@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::tui::oncall::text::{self, Report};
 
 /// Builds the whole answer. `token` is the replay token of the case's run.
-pub fn answer(debrief: &Debrief, report: &Report, token: &str) -> Value {
+pub(crate) fn answer(debrief: &Debrief, report: &Report, token: &str) -> Value {
     let case = &debrief.case;
     let telemetry = &debrief.telemetry;
     let traffic = telemetry.traffic_since(case.situation.onset);

@@ -20,7 +20,7 @@ use crate::cli::report::CheckedWhatIf;
 
 /// The result of a run, as printed by `--json`.
 #[derive(Debug, Serialize)]
-pub struct Outcome {
+pub(crate) struct Outcome {
     scenario: String,
     title: String,
     seed: u64,
@@ -119,7 +119,7 @@ struct WhatIfJson {
 impl Outcome {
     /// Collects the results of a run up to the session's current time. `what_if` stays empty until
     /// `with_what_ifs` is called.
-    pub fn of(
+    pub(crate) fn of(
         name: &str,
         session: &Session,
         divergence: Option<ReplayDivergence>,
@@ -148,7 +148,7 @@ impl Outcome {
     }
 
     /// Replaces node ids with service names in the descriptive texts, but not in id fields.
-    pub fn with_names(mut self, names: &Names) -> Outcome {
+    pub(crate) fn with_names(mut self, names: &Names) -> Outcome {
         let verdict_texts = self.verdicts.iter_mut().filter_map(|verdict| verdict.text.as_mut());
         let texts = verdict_texts
             .chain(self.faults.iter_mut().map(|fault| &mut fault.label))
@@ -161,7 +161,7 @@ impl Outcome {
     }
 
     /// Adds the `what_if` entries of the scenario, each with whether it was met.
-    pub fn with_what_ifs(mut self, what_ifs: &[CheckedWhatIf]) -> Outcome {
+    pub(crate) fn with_what_ifs(mut self, what_ifs: &[CheckedWhatIf]) -> Outcome {
         self.what_if = what_ifs
             .iter()
             .map(|CheckedWhatIf { what_if, is_met, not_judged }| WhatIfJson {

@@ -24,17 +24,17 @@ pub(crate) struct Table<'a> {
 }
 
 impl<'a> Table<'a> {
-    pub const fn new(align: &'a [Align]) -> Table<'a> {
+    pub(crate) const fn new(align: &'a [Align]) -> Table<'a> {
         Table { align, indent: 0, gap: 2 }
     }
 
-    pub fn text<Cell: AsRef<str>>(&self, rows: &[impl AsRef<[Cell]>]) -> String {
+    pub(crate) fn text<Cell: AsRef<str>>(&self, rows: &[impl AsRef<[Cell]>]) -> String {
         self.lines(rows).concat()
     }
 
     /// Returns the text of each row, with its line break, for a caller that adds lines between
     /// them.
-    pub fn lines<Cell: AsRef<str>>(&self, rows: &[impl AsRef<[Cell]>]) -> Vec<String> {
+    pub(crate) fn lines<Cell: AsRef<str>>(&self, rows: &[impl AsRef<[Cell]>]) -> Vec<String> {
         let rows = borrow_cells(rows);
         let columns = self.columns(&rows);
         rows.iter().map(|row| self.line(row, &columns)).collect()
@@ -42,7 +42,7 @@ impl<'a> Table<'a> {
 
     /// Lays out as many tables as it takes to stay within `WIDTH`. Each repeats the first
     /// `key_count` columns, and omits the rows that are blank in its other columns.
-    pub fn split<Cell: AsRef<str>>(
+    pub(crate) fn split<Cell: AsRef<str>>(
         &self,
         rows: &[impl AsRef<[Cell]>],
         key_count: usize,

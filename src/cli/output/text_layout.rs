@@ -14,7 +14,7 @@ use crate::tui::widgets::paragraphs::wrap_pieces;
 use crate::tui::widgets::split_long_words::fragments;
 
 /// The maximum width of a line of output, in columns.
-pub const WIDTH: usize = 100;
+pub(crate) const WIDTH: usize = 100;
 /// A wider column of a table is taken to hold sentences.
 const FIGURES_WIDTH_MAX: usize = 40;
 
@@ -26,7 +26,7 @@ struct Piece<'a> {
 }
 
 /// Wraps `text` after `prefix`, and indents the following lines to the width of the prefix.
-pub fn wrap_hanging(prefix: &str, text: &str) -> String {
+pub(crate) fn wrap_hanging(prefix: &str, text: &str) -> String {
     wrap(prefix, prefix.width(), text)
 }
 
@@ -96,12 +96,12 @@ fn join_pieces(row: &[Piece]) -> String {
 }
 
 /// Wraps a paragraph to `WIDTH` columns.
-pub fn paragraph(text: &str) -> String {
+pub(crate) fn paragraph(text: &str) -> String {
     wrap_hanging("", text)
 }
 
 /// Wraps each line that is too long, and indents its continuation by `indent` more columns.
-pub fn wrap_long_lines(text: &str, indent: usize) -> String {
+pub(crate) fn wrap_long_lines(text: &str, indent: usize) -> String {
     let mut wrapped = String::new();
     for line in text.lines() {
         if line.width() <= WIDTH {
@@ -116,7 +116,7 @@ pub fn wrap_long_lines(text: &str, indent: usize) -> String {
 }
 
 /// Lays out terms and their descriptions in two columns, and wraps the descriptions.
-pub fn definitions(indent: usize, rows: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
+pub(crate) fn definitions(indent: usize, rows: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
     let rows: Vec<[&str; 2]> =
         rows.iter().map(|(term, description)| [term.as_ref(), description.as_ref()]).collect();
     Table { indent, ..Table::new(&[Align::Left, Align::Wrapped]) }.text(&rows)
@@ -125,7 +125,7 @@ pub fn definitions(indent: usize, rows: &[(impl AsRef<str>, impl AsRef<str>)]) -
 /// Lays out `columns` as a table, the first aligned left and the others right. If the last column
 /// is too wide for figures, it is aligned left and wrapped. Otherwise, columns that exceed `WIDTH`
 /// continue in another table, which repeats the first column and omits blank rows.
-pub fn table(columns: &[Vec<String>]) -> String {
+pub(crate) fn table(columns: &[Vec<String>]) -> String {
     let [labels, .., last] = columns else { return String::new() };
     let rows: Vec<Vec<&str>> = (0..labels.len())
         .map(|row| columns.iter().map(|column| column[row].as_str()).collect())
@@ -141,7 +141,7 @@ pub fn table(columns: &[Vec<String>]) -> String {
 }
 
 /// Returns `part` as a rounded percentage of `whole`. Never rounds up to 100.
-pub fn percent(part: u64, whole: u64) -> u64 {
+pub(crate) fn percent(part: u64, whole: u64) -> u64 {
     // Adding half of the divisor rounds to the nearest integer.
     let rounded = (part * 100 + whole / 2) / whole.max(1);
     if part < whole { rounded.min(99) } else { rounded }

@@ -27,7 +27,7 @@ use super::control_characters::escaped_json;
 use crate::cli::{CliError, Result, files};
 
 /// Writes the trace of a run to one file and its client history to another.
-pub fn write(session: &Session, trace: Option<&Path>, history: Option<&Path>) -> Result<()> {
+pub(crate) fn write(session: &Session, trace: Option<&Path>, history: Option<&Path>) -> Result<()> {
     let mut trace_lines = String::new();
     let mut history_lines = String::new();
     let level = if trace.is_some() { TraceLevel::Everything } else { TraceLevel::Milestones };

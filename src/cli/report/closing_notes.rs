@@ -21,12 +21,12 @@ use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
 
 /// Maximum number of invariants or nodes listed by name. Above this, only their count is shown.
-pub const NAMED_MAX: usize = 3;
+pub(crate) const NAMED_MAX: usize = 3;
 
 impl ReportContext<'_> {
     /// Returns the report's closing notes: faults that caused no incident, toggled switches, gray
     /// failures, internal errors and passed checks.
-    pub fn notes(&self, incidents: &[ViolationGroup]) -> Vec<Note> {
+    pub(crate) fn notes(&self, incidents: &[ViolationGroup]) -> Vec<Note> {
         let mut notes = self.unblamed_fault_notes(incidents);
         notes.extend(self.switches_note());
         // A scenario's script dictates events line by line. Warn about a line that had no effect,

@@ -23,11 +23,11 @@ use faultlab_sim::{
 use super::lost_writes::LostWrites;
 
 /// A client's address, and the client's serial number for one request.
-pub type RequestId = (Address, u32);
+pub(crate) type RequestId = (Address, u32);
 
 /// A client request that has ended.
 #[derive(Clone, Copy, Debug)]
-pub struct Request {
+pub(crate) struct Request {
     pub operation: Operation,
     pub ended: Instant,
     pub status: Status,
@@ -37,35 +37,35 @@ pub struct Request {
 
 impl Request {
     /// Returns the response, or `None` if the request got none.
-    pub fn outcome(&self) -> Option<Outcome> {
+    pub(crate) fn outcome(&self) -> Option<Outcome> {
         self.operation.response.map(|(_, outcome)| outcome)
     }
 
     /// Returns the latency, if the request succeeded.
-    pub fn success_latency(&self) -> Option<Span> {
+    pub(crate) fn success_latency(&self) -> Option<Span> {
         let (at, outcome) = self.operation.response?;
         let is_success = !self.status.is_failed() && outcome != Outcome::Refused;
         is_success.then(|| at.since(self.operation.called_at))
     }
 
-    pub fn is_success(&self) -> bool {
+    pub(crate) fn is_success(&self) -> bool {
         self.success_latency().is_some()
     }
 
     /// Returns whether the request succeeded, but took longer than `slo`.
-    pub fn is_slow(&self, slo: Span) -> bool {
+    pub(crate) fn is_slow(&self, slo: Span) -> bool {
         self.success_latency().is_some_and(|latency| latency > slo)
     }
 
     /// Returns whether the response was incomplete.
-    pub fn is_partial(&self) -> bool {
+    pub(crate) fn is_partial(&self) -> bool {
         self.outcome() == Some(Outcome::IN_PART)
     }
 }
 
 /// When a fault was in effect.
 #[derive(Clone, Copy, Debug)]
-pub struct ActivePeriod {
+pub(crate) struct ActivePeriod {
     pub began: Instant,
     pub ended: Option<Instant>,
     /// The affected node that was the leader when the fault took effect.
@@ -73,14 +73,14 @@ pub struct ActivePeriod {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub struct Leader {
+pub(crate) struct Leader {
     pub node: Address,
     pub role: Role,
 }
 
 /// The two sides of a link that a fault impaired.
 #[derive(Debug)]
-pub struct Link {
+pub(crate) struct Link {
     pub senders: Vec<Address>,
     pub receivers: Vec<Address>,
 }
@@ -101,7 +101,7 @@ struct ServiceCall {
 
 /// The measurements of a run.
 #[derive(Debug, Default)]
-pub struct Measurements {
+pub(crate) struct Measurements {
     /// Requests in the order in which they ended.
     pub requests: Vec<Request>,
     /// Requests still in flight at the end.
@@ -131,7 +131,7 @@ pub struct Measurements {
 
 impl Measurements {
     /// Measures the run of a session by replaying it.
-    pub fn of_session(session: &Session) -> Measurements {
+    pub(crate) fn of_session(session: &Session) -> Measurements {
         let scenario = session.scenario();
         // A service graph needs the full trace, since only that includes the calls between
         // services.
@@ -296,14 +296,14 @@ impl Measurements {
 
     /// Returns whether the property of `finding` was reported as violated while the run was in
     /// progress. If not, the violation appears only in the final verdict.
-    pub fn was_reported_live(&self, finding: &Finding) -> bool {
+    pub(crate) fn was_reported_live(&self, finding: &Finding) -> bool {
         self.verdicts
             .iter()
             .any(|verdict| verdict.property == finding.property && verdict.count > 0)
     }
 
     /// Returns when a violation ended, if it did.
-    pub fn recovered_at(&self, finding: &Finding) -> Option<Instant> {
+    pub(crate) fn recovered_at(&self, finding: &Finding) -> Option<Instant> {
         self.recoveries
             .iter()
             .find(|recovery| recovery.property == finding.property && recovery.at >= finding.at)
@@ -311,25 +311,25 @@ impl Measurements {
     }
 
     /// Iterates over the requests that are still in flight at the end and have missed the SLO.
-    pub fn overdue(&self) -> impl Iterator<Item = &Operation> {
+    pub(crate) fn overdue(&self) -> impl Iterator<Item = &Operation> {
         self.in_flight.iter().filter(|request| self.end.since(request.called_at) > self.slo)
     }
 
     /// Returns the number of requests, including those still in flight.
-    pub fn total(&self) -> u64 {
+    pub(crate) fn total(&self) -> u64 {
         (self.requests.len() + self.in_flight.len()) as u64
     }
 
     /// Counts the ended requests that satisfy a condition.
-    pub fn count(&self, condition: impl Fn(&Request) -> bool) -> u64 {
+    pub(crate) fn count(&self, condition: impl Fn(&Request) -> bool) -> u64 {
         self.requests.iter().filter(|request| condition(request)).count() as u64
     }
 
-    pub fn failed_count(&self) -> u64 {
+    pub(crate) fn failed_count(&self) -> u64 {
         self.count(|request| request.status.is_failed())
     }
 
-    pub fn rejected_count(&self) -> u64 {
+    pub(crate) fn rejected_count(&self) -> u64 {
         self.count(|request| request.status == Status::Rejected)
     }
 }

@@ -25,7 +25,7 @@ use super::collect_run_data::{Measurements, Request, RequestId};
 
 /// What a failure's size is measured in, such as lost writes. Ordered from most to least serious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ImpactUnit {
+pub(crate) enum ImpactUnit {
     LostWrite,
     WrongRead,
     StaleRead,
@@ -42,7 +42,7 @@ pub enum ImpactUnit {
 }
 
 impl ImpactUnit {
-    pub fn is_safety(self) -> bool {
+    pub(crate) fn is_safety(self) -> bool {
         matches!(
             self,
             ImpactUnit::LostWrite
@@ -56,21 +56,21 @@ impl ImpactUnit {
 
 /// A period of simulated time that includes both its ends.
 #[derive(Clone, Copy, Debug)]
-pub struct Period {
+pub(crate) struct Period {
     pub start: Instant,
     pub end: Instant,
 }
 
 impl Period {
-    pub fn whole_run(run: &Measurements) -> Period {
+    pub(crate) fn whole_run(run: &Measurements) -> Period {
         Period { start: Instant::ZERO, end: run.end }
     }
 
-    pub fn contains(self, at: Instant) -> bool {
+    pub(crate) fn contains(self, at: Instant) -> bool {
         self.start <= at && at <= self.end
     }
 
-    pub fn overlaps(self, other: Period) -> bool {
+    pub(crate) fn overlaps(self, other: Period) -> bool {
         self.start <= other.end && other.start <= self.end
     }
 }
@@ -78,7 +78,7 @@ impl Period {
 /// All violations of one property, in a whole run or in one incident (a group of violations with a
 /// common cause).
 #[derive(Clone, Debug)]
-pub struct Impact<'a> {
+pub(crate) struct Impact<'a> {
     pub unit: ImpactUnit,
     pub count: u64,
     /// The times of the first and the last counted request, write or violation.
@@ -94,7 +94,7 @@ pub struct Impact<'a> {
 ///
 /// Incorrect reads after the end of `period` are not counted. For sliding-window properties such as
 /// success rate, requests are counted from the start of `period`.
-pub fn impacts<'a>(
+pub(crate) fn impacts<'a>(
     run: &Measurements,
     findings: &[&'a Finding],
     period: Period,
@@ -120,7 +120,7 @@ pub fn impacts<'a>(
 
 /// Counts the impacts of the whole run, worst first. If availability was violated, every failed
 /// request counts, whether or not a finding is about it.
-pub fn of_whole_run(run: &Measurements) -> Vec<Impact<'_>> {
+pub(crate) fn of_whole_run(run: &Measurements) -> Vec<Impact<'_>> {
     let violations: Vec<&Finding> = run.violations.iter().collect();
     let failed: Vec<&Request> =
         run.requests.iter().filter(|request| request.status.is_failed()).collect();
@@ -385,17 +385,17 @@ impl<'a> Impact<'a> {
         })
     }
 
-    pub fn names(&self) -> PropertyNames {
+    pub(crate) fn names(&self) -> PropertyNames {
         display_names::for_property(self.first.property)
     }
 
-    pub fn is_no_progress(&self) -> bool {
+    pub(crate) fn is_no_progress(&self) -> bool {
         self.first.property == consensus_progress::KIND.property
     }
 
     /// Returns the failure class that clients observe when this property is violated. If no class
     /// corresponds to the property, returns the kind of violation, such as `safety violation`.
-    pub fn class(&self) -> String {
+    pub(crate) fn class(&self) -> String {
         if self.unit == ImpactUnit::WrongRead {
             return FailureClass::Value.title().to_owned();
         }
@@ -408,7 +408,7 @@ impl<'a> Impact<'a> {
 
     /// Returns the singular noun for what this impact counts, such as `lost write`. Returns `None`
     /// if it only counts violations.
-    pub fn noun(&self) -> Option<&'static str> {
+    pub(crate) fn noun(&self) -> Option<&'static str> {
         match self.unit {
             ImpactUnit::LostWrite => Some("lost write"),
             ImpactUnit::WrongRead => Some("corrupt read"),
@@ -423,7 +423,7 @@ impl<'a> Impact<'a> {
     }
 
     /// Names the anomaly: `lost writes`, `split-brain`.
-    pub fn title(&self) -> String {
+    pub(crate) fn title(&self) -> String {
         match self.noun() {
             Some(noun) => english::noun(self.count, noun),
             // Clients saw a safety violation, but no single read or write was counted as bad.
@@ -436,7 +436,7 @@ impl<'a> Impact<'a> {
 
     /// Describes the impact in a sentence without a full stop, such as `3 requests failed`. With
     /// `total`, writes `3 of 50 requests failed`.
-    pub fn sentence(&self, total: Option<u64>) -> String {
+    pub(crate) fn sentence(&self, total: Option<u64>) -> String {
         let were = english::agree(self.count, "was", "were");
         let share = |noun| self.share(noun, total);
         match self.unit {

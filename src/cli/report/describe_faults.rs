@@ -26,7 +26,7 @@ use super::collect_run_data::{ActivePeriod, Leader, Measurements};
 const LISTED_MAX: usize = 3;
 
 /// An injected fault, with the period in which it was active and the nodes that it affected.
-pub struct InjectedFault<'a> {
+pub(crate) struct InjectedFault<'a> {
     session: &'a Session,
     pub fault: Fault,
     /// When the fault was in effect, or `None` if it never took effect.
@@ -36,7 +36,7 @@ pub struct InjectedFault<'a> {
 
 impl<'a> InjectedFault<'a> {
     /// Lists the faults injected so far.
-    pub fn all(session: &'a Session, run: &Measurements) -> Vec<InjectedFault<'a>> {
+    pub(crate) fn all(session: &'a Session, run: &Measurements) -> Vec<InjectedFault<'a>> {
         let mut faults = Vec::new();
         for (fault, _) in session.faults() {
             let activity = run.faults.get(&fault.id).copied();
@@ -46,27 +46,27 @@ impl<'a> InjectedFault<'a> {
         faults
     }
 
-    pub fn id(&self) -> FaultId {
+    pub(crate) fn id(&self) -> FaultId {
         self.fault.id
     }
 
     /// Returns when the fault took effect, which is after its injection if it has a trigger.
-    pub fn began(&self) -> Instant {
+    pub(crate) fn began(&self) -> Instant {
         self.activity.map_or(self.fault.at, |activity| activity.began)
     }
 
     /// Returns whether the fault affected any event.
-    pub fn is_activated(&self) -> bool {
+    pub(crate) fn is_activated(&self) -> bool {
         self.session.activation_of(self.id()).is_some()
     }
 
     /// Returns the title of the fault's failure class, such as `timing`.
-    pub fn class(&self) -> &'static str {
+    pub(crate) fn class(&self) -> &'static str {
         observed_titles(self.session, &self.fault).class
     }
 
     /// Names the fault in a few words: `crash-stop of the leader n1`.
-    pub fn short_name(&self) -> String {
+    pub(crate) fn short_name(&self) -> String {
         if let Some(effect) = self.fault.spec.scripted_effect() {
             return effect;
         }
@@ -88,7 +88,7 @@ impl<'a> InjectedFault<'a> {
     }
 
     /// Names the fault with its id, class, variant and nodes.
-    pub fn heading(&self) -> String {
+    pub(crate) fn heading(&self) -> String {
         let id = self.id();
         if let Some(effect) = self.fault.spec.scripted_effect() {
             return format!("{id} {}: {effect}", self.class());
@@ -100,7 +100,7 @@ impl<'a> InjectedFault<'a> {
     }
 
     /// Describes the fault in full: its heading, when it ended and its parameters.
-    pub fn description(&self) -> String {
+    pub(crate) fn description(&self) -> String {
         let mut text = self.heading();
         let is_scripted = self.fault.spec.script_step().is_some();
         if is_scripted {

@@ -7,7 +7,7 @@ use faultlab_sim::Instant;
 use faultlab_sim::event_and_timer_text::shorten_surge_ids;
 
 /// Converts the times and request ids in a text to the report's notation.
-pub fn reformat_times_and_ids(text: &str) -> String {
+pub(crate) fn reformat_times_and_ids(text: &str) -> String {
     let text = shorten_surge_ids(text.into());
     let mut reformatted = String::new();
     for piece in text.split_inclusive(is_word_boundary) {
@@ -20,7 +20,7 @@ pub fn reformat_times_and_ids(text: &str) -> String {
 }
 
 /// Formats a time in the report's notation.
-pub fn format_time(at: Instant) -> String {
+pub(crate) fn format_time(at: Instant) -> String {
     reformat_times_and_ids(&at.to_string())
 }
 

@@ -17,7 +17,7 @@ use super::count_impact::{Impact, Period, impacts};
 /// A group of violations caused by the same faults. They are either all safety or all liveness
 /// violations.
 #[derive(Debug)]
-pub struct ViolationGroup<'a> {
+pub(crate) struct ViolationGroup<'a> {
     /// The causal chains, starting with the one for the worst impact. Empty if the cause was not
     /// analysed.
     pub chains: Vec<&'a Chain>,
@@ -41,7 +41,10 @@ struct FindingKey {
 }
 
 /// Groups the violations of a run into incidents, worst first.
-pub fn incidents<'a>(run: &'a Measurements, chains: &[&'a Chain]) -> Vec<ViolationGroup<'a>> {
+pub(crate) fn incidents<'a>(
+    run: &'a Measurements,
+    chains: &[&'a Chain],
+) -> Vec<ViolationGroup<'a>> {
     let mut drafts = group_chains(run, chains);
     assign_violations(run, &mut drafts);
 
@@ -235,32 +238,32 @@ impl FindingKey {
 }
 
 impl<'a> ViolationGroup<'a> {
-    pub fn worst(&self) -> &Impact<'a> {
+    pub(crate) fn worst(&self) -> &Impact<'a> {
         &self.impacts[0]
     }
 
-    pub fn is_safety(&self) -> bool {
+    pub(crate) fn is_safety(&self) -> bool {
         self.worst().unit.is_safety()
     }
 
     /// Returns whether cause analysis has explained any of the incident's violations.
-    pub const fn is_analysed(&self) -> bool {
+    pub(crate) const fn is_analysed(&self) -> bool {
         !self.chains.is_empty()
     }
 
     /// Returns the faults behind any of the incident's violations.
-    pub fn faults(&self) -> BTreeSet<FaultId> {
+    pub(crate) fn faults(&self) -> BTreeSet<FaultId> {
         self.chains.iter().flat_map(|chain| faults(chain)).collect()
     }
 
     /// Returns the faults behind the worst violation.
-    pub fn main_faults(&self) -> BTreeSet<FaultId> {
+    pub(crate) fn main_faults(&self) -> BTreeSet<FaultId> {
         self.chains.first().map_or_default(|chain| faults(chain))
     }
 
     /// Returns whether reruns confirmed a cause of the worst violation: a fault that is necessary
     /// for it (`ButFor`), or is in a minimal set that is enough to cause it (`Minimal`).
-    pub fn is_confirmed(&self) -> bool {
+    pub(crate) fn is_confirmed(&self) -> bool {
         let Some(chain) = self.chains.first() else { return false };
         let mut causes = chain.faults.iter();
         causes.any(|cause| matches!(cause.confirmed, Confirmed::ButFor | Confirmed::Minimal))

@@ -25,12 +25,12 @@ struct HealthDisagreement {
 
 impl ReportContext<'_> {
     /// Returns whether the report has a line about a gray failure.
-    pub fn has_gray_failure(&self) -> bool {
+    pub(crate) fn has_gray_failure(&self) -> bool {
         self.health_disagreement(gray_failure::KIND.property, Cell::Gray).is_some()
     }
 
     /// Reports the nodes that passed their health checks while they were unhealthy to clients.
-    pub fn gray_failure_note(&self) -> Option<Note> {
+    pub(crate) fn gray_failure_note(&self) -> Option<Note> {
         let property = gray_failure::KIND.property;
         let disagreement = self.health_disagreement(property, Cell::Gray)?;
         let behaviour = format!("{} but passed health checks", self.symptom(&disagreement.nodes));
@@ -38,7 +38,7 @@ impl ReportContext<'_> {
     }
 
     /// Reports the nodes that failed their health checks while they were healthy to clients.
-    pub fn false_alarm_note(&self) -> Option<Note> {
+    pub(crate) fn false_alarm_note(&self) -> Option<Note> {
         let property = false_alarm::KIND.property;
         let disagreement = self.health_disagreement(property, Cell::Alarm)?;
         Some(Note::new(property, disagreement.describe("served requests but failed health checks")))

@@ -46,7 +46,7 @@ use crate::cli::output::text_layout::percent;
 const ERRORS_MAX: usize = 6;
 
 /// The data about a run that is needed to write the report's sections.
-pub struct ReportContext<'a> {
+pub(crate) struct ReportContext<'a> {
     pub session: &'a Session,
     pub run: &'a Measurements,
     pub faults: &'a [InjectedFault<'a>],
@@ -59,7 +59,7 @@ pub struct ReportContext<'a> {
 impl ReportContext<'_> {
     /// Builds the report section for one incident, without its fixes. Faults in `described` were
     /// detailed in an earlier section, so they are only named.
-    pub fn incident_section(
+    pub(crate) fn incident_section(
         &self,
         incident: &ViolationGroup,
         described: &mut BTreeSet<FaultId>,
@@ -255,7 +255,7 @@ impl ReportContext<'_> {
     }
 
     /// Reports whether reruns without the faults confirmed the cause.
-    pub fn confirmation(&self, incident: &ViolationGroup) -> Note {
+    pub(crate) fn confirmation(&self, incident: &ViolationGroup) -> Note {
         let Some(chain) = incident.chains.first() else {
             return Note::new("cause", "not analysed");
         };
@@ -364,7 +364,7 @@ fn impact_title(incident: &ViolationGroup, impact: &Impact) -> String {
 }
 
 /// Lists the fault-tolerance mechanisms that limited the damage in the given causal chains, if any.
-pub fn limiting_mechanisms(chains: &[&Chain]) -> Option<String> {
+pub(crate) fn limiting_mechanisms(chains: &[&Chain]) -> Option<String> {
     let names: BTreeSet<&str> =
         chains.iter().flat_map(|chain| chain.limiting_mechanisms()).collect();
     (!names.is_empty()).then(|| english::list(names, "and"))

@@ -18,7 +18,7 @@ use faultlab_sim::{Address, CallId, EventId, EventKind, Instant, ProtocolEvent, 
 use super::collect_run_data::RequestId;
 
 #[derive(Debug, Default)]
-pub struct LostWrites {
+pub(crate) struct LostWrites {
     writes: AcknowledgedWrites,
     /// The acknowledged writes that each event lost.
     by_event: BTreeMap<EventId, BTreeSet<RequestId>>,
@@ -38,13 +38,13 @@ struct Election {
 
 impl LostWrites {
     /// Follows the clients' writes. Call this for each record, before `observe_violation`.
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         let lost = self.writes.observe(record);
         self.record_losses(record, &lost);
     }
 
     /// Records the losses behind a violation, if it is about a failover that lost writes.
-    pub fn observe_violation(&mut self, record: &Record, finding: &Finding) {
+    pub(crate) fn observe_violation(&mut self, record: &Record, finding: &Finding) {
         // `Found` is the event in which a new primary reports the values that it holds.
         if finding.property == no_lost_write::KIND.property
             && let EventKind::Noted(ProtocolEvent::Found(stored)) = &record.what
@@ -67,7 +67,7 @@ impl LostWrites {
     }
 
     /// Replays `trial` from its start, to find the writes that each lossy election lost.
-    pub fn record_election_losses(&mut self, mut trial: Trial, end: Instant) {
+    pub(crate) fn record_election_losses(&mut self, mut trial: Trial, end: Instant) {
         if self.lossy_elections.is_empty() {
             return;
         }
@@ -84,13 +84,13 @@ impl LostWrites {
     }
 
     /// Returns whether the write that a finding reports as lost is in the last leader's log.
-    pub fn is_restored(&self, finding: &Finding) -> bool {
+    pub(crate) fn is_restored(&self, finding: &Finding) -> bool {
         let Subject::Call(client, serial) = finding.subject else { return false };
         finding.property == durable::KIND.property && self.final_log.contains(&(client, serial))
     }
 
     /// Lists the writes lost in the event that a finding reports.
-    pub fn in_event(&self, finding: &Finding) -> impl Iterator<Item = RequestId> {
+    pub(crate) fn in_event(&self, finding: &Finding) -> impl Iterator<Item = RequestId> {
         self.by_event.get(&finding.event).into_iter().flatten().copied()
     }
 }

@@ -79,7 +79,7 @@ pub struct Report {
 }
 
 /// A `what_if` entry of a scenario, and whether its rerun met it.
-pub struct CheckedWhatIf {
+pub(crate) struct CheckedWhatIf {
     pub what_if: WhatIf,
     pub is_met: bool,
     /// Why there is no verdict, if there is none.
@@ -98,7 +98,7 @@ impl CheckedWhatIf {
 }
 
 /// The run to report on, and its analysis.
-pub struct Source<'a> {
+pub(crate) struct Source<'a> {
     pub name: &'a str,
     pub session: &'a Session,
     pub chains: &'a [ExplainedChain],
@@ -197,7 +197,7 @@ struct OverdueRequest {
 }
 
 impl Report {
-    pub fn new(source: &Source) -> Report {
+    pub(crate) fn new(source: &Source) -> Report {
         let session = source.session;
         let run = Measurements::of_session(session);
         let faults = InjectedFault::all(session, &run);

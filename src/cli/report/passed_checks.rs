@@ -17,7 +17,7 @@ use super::incident_section::ReportContext;
 impl ReportContext<'_> {
     /// Returns the report's `passed` and `not tested` lines, which list the guarantees that were
     /// not violated. If the run had no client requests, guarantees about requests are omitted.
-    pub fn check_notes(&self) -> Vec<Note> {
+    pub(crate) fn check_notes(&self) -> Vec<Note> {
         let (passed, untested): (Vec<&Verdict>, Vec<&Verdict>) = self
             .run
             .verdicts

@@ -30,7 +30,7 @@ use crate::cli::output::text_layout::{WIDTH, paragraph, wrap_hanging};
 
 impl Report {
     /// Formats the report's first lines: the status in capitals, the summary and its details.
-    pub fn verdict(&self) -> String {
+    pub(crate) fn verdict(&self) -> String {
         let is_unjudged = self.grade == Grade::Ok
             && self.services.as_ref().is_some_and(Services::has_unjudged_slo);
         let status = if is_unjudged { "NOT JUDGED" } else { grade_word(self.grade) };
@@ -45,7 +45,7 @@ impl Report {
     }
 
     /// Formats the name of the run, its requests and its SLOs, and if `is_full` its service levels.
-    pub fn totals(&self, is_full: bool) -> String {
+    pub(crate) fn totals(&self, is_full: bool) -> String {
         let mut text = format!("\n{}{}", paragraph(&self.heading), self.requests);
         let Some(Services { levels, slo, .. }) = &self.services else { return text };
 

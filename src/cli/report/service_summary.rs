@@ -37,7 +37,7 @@ const CONCENTRATED_PERCENT: u64 = 90;
 
 /// The service levels of a run and the verdict on its objectives.
 #[derive(Debug)]
-pub struct Services {
+pub(crate) struct Services {
     pub levels: ServiceLevels,
     pub slo: Vec<ObjectiveResult>,
     /// The number of faults, masked ones included. "During" covers the periods of them all.
@@ -79,7 +79,7 @@ impl RequestFilter {
 
 impl Services {
     /// Returns `None` for a cluster without SLOs.
-    pub fn of(session: &Session, fault_count: usize) -> Option<Services> {
+    pub(crate) fn of(session: &Session, fault_count: usize) -> Option<Services> {
         let levels = match session.service_levels() {
             Some(recorder) => recorder.levels(session.clock()),
             None => session.slo_levels()?,
@@ -89,7 +89,7 @@ impl Services {
     }
 
     /// Describes the first message queue that dropped or delayed messages, if any did.
-    pub fn queue_harm(&self) -> Option<String> {
+    pub(crate) fn queue_harm(&self) -> Option<String> {
         let queue = self.levels.queues.iter().find(|queue| queue.is_harmed())?;
         let name = &queue.name;
         // A dead letter is a message that the queue dropped. Report a delay only if there are none.
@@ -102,16 +102,16 @@ impl Services {
         Some(format!("The queue {name} dropped {}", english::count(queue.dead_letters, "message")))
     }
 
-    pub fn has_unjudged_slo(&self) -> bool {
+    pub(crate) fn has_unjudged_slo(&self) -> bool {
         self.slo.iter().any(|judgement| judgement.status == Status::TooFewRequests)
     }
 
     /// Returns whether failed, partial or slow requests became more frequent after a fault began.
-    pub fn is_affected(&self) -> bool {
+    pub(crate) fn is_affected(&self) -> bool {
         was_harmed(self.levels.overall())
     }
 
-    pub fn misses_slo(&self) -> bool {
+    pub(crate) fn misses_slo(&self) -> bool {
         self.slo.iter().any(|judgement| judgement.status == Status::Missed)
     }
 
@@ -162,7 +162,7 @@ impl Services {
     /// 2. `violated`, the symptom of the guarantee that was violated.
     /// 3. The worst symptom that a fault made more frequent.
     /// 4. The worst symptom that occurred at all.
-    pub fn symptom(&self, grade: Grade, violated: Option<ImpactUnit>) -> Option<ImpactUnit> {
+    pub(crate) fn symptom(&self, grade: Grade, violated: Option<ImpactUnit>) -> Option<ImpactUnit> {
         let whole_run = self.levels.overall().whole_run;
         if grade == Grade::Unavailable {
             Some(ImpactUnit::FailedRequest)
@@ -185,7 +185,7 @@ impl Services {
 
     /// Returns several wordings of a sentence that says how many requests had `symptom`, or how
     /// slow they were, longest first. Empty unless the symptom is failed, partial or slow requests.
-    pub fn effect_sentences(&self, symptom: ImpactUnit) -> Vec<String> {
+    pub(crate) fn effect_sentences(&self, symptom: ImpactUnit) -> Vec<String> {
         match symptom {
             ImpactUnit::FailedRequest => self.count_sentences(Stats::failed, "failed"),
             ImpactUnit::PartialResponse => {
@@ -262,7 +262,7 @@ impl Services {
 
     /// Returns the summary's detail lines: failure rates per request group, a late recovery, and
     /// unmet SLOs.
-    pub fn details(&self) -> Vec<String> {
+    pub(crate) fn details(&self) -> Vec<String> {
         let lines = [self.failure_rates(), self.late_recovery(), self.unmet_objectives()];
         lines.into_iter().flatten().collect()
     }
@@ -314,7 +314,7 @@ impl Services {
         }
     }
 
-    pub fn unmet_objectives(&self) -> Option<String> {
+    pub(crate) fn unmet_objectives(&self) -> Option<String> {
         let unmet: Vec<String> =
             self.slo.iter().filter(|slo| !slo.is_met()).map(text::describe_objective).collect();
         if unmet.is_empty() {

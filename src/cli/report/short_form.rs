@@ -105,7 +105,7 @@ fn summarise(incident: &ViolationGroup) -> String {
 
 impl Report {
     /// Formats the short explanation and the best fix, if a cause was analysed.
-    pub fn short_explanation(&self) -> Option<String> {
+    pub(crate) fn short_explanation(&self) -> Option<String> {
         let ShortForm { question, lines, confirmation, notes } = self.short_form.as_ref()?;
         let mut text = format!("\n{}\n", self.in_report_notation(question));
 
@@ -133,7 +133,7 @@ impl Report {
     }
 
     /// Returns whether `change` is a fix that the short explanation shows.
-    pub fn suggests_first(&self, change: &Change) -> bool {
+    pub(crate) fn suggests_first(&self, change: &Change) -> bool {
         self.short_fixes().any(|fix| fix.change == *change)
     }
 
@@ -144,7 +144,7 @@ impl Report {
     }
 
     /// Formats what follows the totals when the details are left out.
-    pub fn short_ending(&self) -> String {
+    pub(crate) fn short_ending(&self) -> String {
         // Align with the `requests` line of the totals above.
         let label_width = "requests".len();
         let mut text = String::new();

@@ -21,7 +21,7 @@ const FIXES_MAX: usize = 3;
 
 /// Selects the fixes to suggest for each incident of a run. Call it for the worst incident first,
 /// since no fix is suggested twice.
-pub struct FixSelector<'a> {
+pub(crate) struct FixSelector<'a> {
     remedies: &'a Remedies,
     /// Whether `--set` can change this run. It cannot change a replay.
     is_settable: bool,
@@ -30,13 +30,13 @@ pub struct FixSelector<'a> {
 }
 
 impl<'a> FixSelector<'a> {
-    pub fn new(remedies: &'a Remedies, is_settable: bool) -> FixSelector<'a> {
+    pub(crate) fn new(remedies: &'a Remedies, is_settable: bool) -> FixSelector<'a> {
         FixSelector { remedies, is_settable, suggested: BTreeSet::new() }
     }
 
     /// Returns a note on the latent condition behind a safety violation, if there is one: something
     /// that the scenario lacks and that would have prevented the violation.
-    pub fn latent_condition(&self, incident: &ViolationGroup) -> Option<Note> {
+    pub(crate) fn latent_condition(&self, incident: &ViolationGroup) -> Option<Note> {
         if !incident.is_safety() {
             return None;
         }
@@ -46,7 +46,7 @@ impl<'a> FixSelector<'a> {
     }
 
     /// Returns the fixes to suggest for an incident, best first.
-    pub fn select(&mut self, incident: &ViolationGroup) -> Vec<Fix> {
+    pub(crate) fn select(&mut self, incident: &ViolationGroup) -> Vec<Fix> {
         let mut candidates: Vec<ConfirmedFix> = Vec::new();
         for fix in self.ranked_fixes(incident) {
             let is_repeat = candidates.iter().any(|other| other.change == fix.change);

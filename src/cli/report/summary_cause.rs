@@ -18,7 +18,11 @@ use super::incident_section::ReportContext;
 impl ReportContext<'_> {
     /// Returns the wordings of the cause of the impact `worst`, longest first. If the cause is
     /// unknown, returns none.
-    pub fn cause_sentences(&self, incidents: &[ViolationGroup], worst: &Impact) -> Vec<String> {
+    pub(crate) fn cause_sentences(
+        &self,
+        incidents: &[ViolationGroup],
+        worst: &Impact,
+    ) -> Vec<String> {
         // The summary's figure (`worst`) counts one property's violations over the whole run. To
         // match it, name the faults of every incident that violated that property.
         let property = worst.first.property;
@@ -68,7 +72,7 @@ impl ReportContext<'_> {
     }
 
     /// Says what became of the faults in a run without violations. This takes the place of a cause.
-    pub fn fault_sentences(&self) -> Vec<String> {
+    pub(crate) fn fault_sentences(&self) -> Vec<String> {
         if self.faults.is_empty() {
             return vec!["No fault was injected".to_owned()];
         }

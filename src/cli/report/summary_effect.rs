@@ -19,7 +19,7 @@ use crate::cli::output::text_layout::percent;
 
 impl ReportContext<'_> {
     /// Returns the wordings of the summary's effect. `worst` is `None` if there was no violation.
-    pub fn summary_effects(&self, grade: Grade, worst: Option<&Impact>) -> Vec<String> {
+    pub(crate) fn summary_effects(&self, grade: Grade, worst: Option<&Impact>) -> Vec<String> {
         if self.is_otherwise_fine()
             && let Some(problem) = self.unobserved().first()
         {
@@ -38,7 +38,7 @@ impl ReportContext<'_> {
 
     /// Returns a line for each problem that no request shows, such as an idle cluster without a
     /// leader, unless the summary already mentions it.
-    pub fn unobserved_lines(&self) -> Vec<String> {
+    pub(crate) fn unobserved_lines(&self) -> Vec<String> {
         let mut problems = self.unobserved().into_iter();
         if self.is_otherwise_fine() {
             // The summary has the first one.
@@ -82,7 +82,7 @@ impl ReportContext<'_> {
     }
 
     /// Returns the wordings of the effect for a violation's impact, longest first.
-    pub fn impact_sentences(&self, worst: &Impact) -> Vec<String> {
+    pub(crate) fn impact_sentences(&self, worst: &Impact) -> Vec<String> {
         let total = self.run.total();
         let full = worst.sentence(Some(total));
         let short = worst.sentence(None);

@@ -19,12 +19,12 @@ use crate::cli::output::text_layout::WIDTH;
 
 /// The numbers of the scenario's expectations that the run did not meet, or could not judge.
 #[derive(Clone, Copy)]
-pub struct ExpectationCounts {
+pub(crate) struct ExpectationCounts {
     pub unmet: usize,
     pub unjudged: usize,
 }
 
-pub const fn grade_word(grade: Grade) -> &'static str {
+pub(crate) const fn grade_word(grade: Grade) -> &'static str {
     match grade {
         Grade::Unsafe => "UNSAFE",
         Grade::Unavailable => "UNAVAILABLE",
@@ -36,7 +36,7 @@ pub const fn grade_word(grade: Grade) -> &'static str {
 
 impl ReportContext<'_> {
     /// Summarises the run in the most detailed sentence that fits on one line.
-    pub fn summary(
+    pub(crate) fn summary(
         &self,
         grade: Grade,
         incidents: &[ViolationGroup],
@@ -62,7 +62,7 @@ impl ReportContext<'_> {
 
     /// Returns a second summary line, about failed requests or a stall. It is needed only if the
     /// main summary line reports a safety violation, and so does not mention the outage.
-    pub fn outage_line(&self, incidents: &[ViolationGroup]) -> Option<String> {
+    pub(crate) fn outage_line(&self, incidents: &[ViolationGroup]) -> Option<String> {
         let impacts = of_whole_run(self.run);
         if !impacts.first()?.unit.is_safety() {
             return None;

@@ -28,7 +28,7 @@ use super::incident_section::{ReportContext, limiting_mechanisms};
 
 impl ReportContext<'_> {
     /// Returns a note for each fault that none of `incidents` blames.
-    pub fn unblamed_fault_notes(&self, incidents: &[ViolationGroup]) -> Vec<Note> {
+    pub(crate) fn unblamed_fault_notes(&self, incidents: &[ViolationGroup]) -> Vec<Note> {
         let blamed: BTreeSet<FaultId> = incidents.iter().flat_map(ViolationGroup::faults).collect();
         let is_all_analysed = incidents.iter().all(ViolationGroup::is_analysed);
         self.faults

@@ -342,7 +342,7 @@ fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
 
 /// Returns the key hints that the footer has room for, as (keys, label).
 #[cfg(test)]
-pub fn footer(state: &State) -> Vec<(String, &'static str)> {
+pub(crate) fn footer(state: &State) -> Vec<(String, &'static str)> {
     let context = state.context();
     let mut offers = page_offers(state, &context);
     let width = state.window().width.saturating_sub(2);
@@ -387,7 +387,7 @@ fn page_footer(context: &Context<'_>, offers: &[Offer]) -> Footer {
 
 /// Returns text for screen readers: the current toast, or the main statement of the screen in
 /// front.
-pub fn aloud(state: &State) -> String {
+pub(crate) fn aloud(state: &State) -> String {
     let context = state.context();
     let text = match context.front {
         _ if let Some(toast) = context.toast => toast.to_owned(),

@@ -94,7 +94,7 @@ pub(crate) fn trimmed(buf: &Buffer) -> Buffer {
 }
 
 impl Camera {
-    pub fn frame(self, state: &State) -> Buffer {
+    pub(crate) fn frame(self, state: &State) -> Buffer {
         let (width, height) = self.size;
         let area = Rect::new(0, 0, width, height);
         if self.is_picture_only {
@@ -112,7 +112,12 @@ impl Camera {
     }
 
     /// Records the open run between two times. The shorter that span is, the slower it plays.
-    pub fn record_run(self, state: &mut State, (from, to): (Instant, Instant), sink: Sink<'_>) {
+    pub(crate) fn record_run(
+        self,
+        state: &mut State,
+        (from, to): (Instant, Instant),
+        sink: Sink<'_>,
+    ) {
         let Some(lab) = state.lab.as_deref_mut() else { return };
         let is_story = incident::is_shown(lab);
         let frame_us = if is_story { FRAME_US } else { self.set_pace(lab, from, to) };
@@ -168,7 +173,7 @@ impl Camera {
     }
 
     /// Records the open talk from one stop to another, with time to read each.
-    pub fn record_talk(
+    pub(crate) fn record_talk(
         self,
         state: &mut State,
         (from, to): (TalkPosition, TalkPosition),

@@ -35,7 +35,7 @@ pub(super) enum Notice {
 
 impl Notice {
     /// Decides where the notice goes for the screen in front.
-    pub fn of(front: Front<'_>, window: Rect) -> Notice {
+    pub(crate) fn of(front: Front<'_>, window: Rect) -> Notice {
         let is_large_enough = window.width >= FULL_WIDTH && window.height >= FULL_HEIGHT;
         if is_large_enough || !CAN_ENLARGE {
             Notice::Hidden
@@ -47,14 +47,14 @@ impl Notice {
     }
 
     /// Returns the part of the window that is left for the screen and its overlays.
-    pub fn screen_area(self, window: Rect) -> Rect {
+    pub(crate) fn screen_area(self, window: Rect) -> Rect {
         match self {
             Notice::BelowScreen => Rect { height: window.height - 1, ..window },
             Notice::Hidden | Notice::OverTitle => window,
         }
     }
 
-    pub fn draw(self, theme: &Theme, window: Rect, buf: &mut Buffer) {
+    pub(crate) fn draw(self, theme: &Theme, window: Rect, buf: &mut Buffer) {
         let text = format!(" Window too small. Enlarge it to {FULL_WIDTH}x{FULL_HEIGHT}. ");
         let mut line =
             Rect { width: text.len() as u16, height: 1, ..window }.intersection(buf.area);

@@ -79,12 +79,12 @@ impl Layer {
 }
 
 impl App {
-    pub fn top(&self) -> Option<&dyn Screen> {
+    pub(crate) fn top(&self) -> Option<&dyn Screen> {
         self.screens.last().map(|layer| &*layer.screen)
     }
 
     /// Says what would be lost if every screen were closed, if anything.
-    pub fn unsaved_work(&self) -> Option<&'static str> {
+    pub(crate) fn unsaved_work(&self) -> Option<&'static str> {
         self.screens.iter().rev().find_map(|layer| layer.screen.unsaved_work())
     }
 
@@ -93,11 +93,11 @@ impl App {
     }
 
     /// Returns the top screen if it is an `S`.
-    pub fn top_as<S: Screen>(&self) -> Option<&S> {
+    pub(crate) fn top_as<S: Screen>(&self) -> Option<&S> {
         (self.top()? as &dyn Any).downcast_ref()
     }
 
-    pub fn top_as_mut<S: Screen>(&mut self) -> Option<&mut S> {
+    pub(crate) fn top_as_mut<S: Screen>(&mut self) -> Option<&mut S> {
         (&mut *self.screens.last_mut()?.screen as &mut dyn Any).downcast_mut()
     }
 }

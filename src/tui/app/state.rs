@@ -74,18 +74,18 @@ pub struct State {
     /// State of the home screen: its entries and which one is selected.
     pub home: Home,
     /// The user's own lessons, as last read from disk.
-    pub user_lessons: Vec<UserLesson>,
+    pub(crate) user_lessons: Vec<UserLesson>,
     /// The open overlay, if any.
     pub overlay: Option<Overlay>,
     /// The table of which protocols tolerate which failure classes, kept while it is closed so that
     /// it reopens with the same selection.
-    pub table: Option<Box<Table>>,
+    pub(crate) table: Option<Box<Table>>,
     /// The page that shows which failure classes can simulate which others. It is stored here while
     /// closed, so that its results are not recomputed.
-    pub lattice: Option<Box<Lattice>>,
+    pub(crate) lattice: Option<Box<Lattice>>,
     /// The table of each mechanism's effect on each failure class, kept while it is closed so that
     /// its results are not recomputed.
-    pub remedies: Option<Box<Remedies>>,
+    pub(crate) remedies: Option<Box<Remedies>>,
     /// The temporary status message that is on screen, if any.
     pub toast: Option<Toast>,
     /// Recent toast messages, newest last.
@@ -100,7 +100,7 @@ pub struct State {
     /// Whether the user has asked to quit.
     pub quit: bool,
     /// Whether to quit without asking for confirmation.
-    pub skips_confirmation: bool,
+    pub(crate) skips_confirmation: bool,
     /// Whether to suspend the process and return to the shell.
     pub suspend: bool,
 }
@@ -308,7 +308,7 @@ impl State {
     }
 
     /// Shows a toast and logs its text.
-    pub fn show_toast(&mut self, text: impl Into<String>) {
+    pub(crate) fn show_toast(&mut self, text: impl Into<String>) {
         let text = text.into();
         log::info!(target: "program", "{text}");
         if self.toast_history.len() == TOAST_HISTORY_MAX {
@@ -331,7 +331,7 @@ impl State {
     }
 
     /// Returns the run that is on the screen.
-    pub fn shown_lab(&mut self) -> Option<&mut Lab> {
+    pub(crate) fn shown_lab(&mut self) -> Option<&mut Lab> {
         if self.is_in_lab() { self.lab.as_deref_mut() } else { None }
     }
 
@@ -378,7 +378,7 @@ impl State {
     }
 
     /// Switches to the named theme, or shows a message if it does not exist.
-    pub fn take_theme(&mut self, name: &str) {
+    pub(crate) fn take_theme(&mut self, name: &str) {
         let Some(theme) = resolve_theme(&self.options, name) else {
             return self.show_toast(format!("There is no theme `{name}`."));
         };

@@ -40,9 +40,9 @@ use crate::tui::{app, incident, slide};
 
 /// The screen size that a talk must fit, as (columns, rows). It is legible from the back of a
 /// lecture hall.
-pub const SCREEN: (u16, u16) = (100, 30);
+pub(crate) const SCREEN: (u16, u16) = (100, 30);
 /// The default theme for talks.
-pub const THEME: &str = "projector";
+pub(crate) const THEME: &str = "projector";
 /// Number of random keys to press each time the talk pauses.
 const RANDOM_KEY_PRESSES: u64 = 12;
 /// The keys from which random presses are drawn: most of the keys that control a run, but not the
@@ -63,9 +63,9 @@ pub struct RehearsedScreen {
     /// The run's status headline, such as `NO LEADER`.
     pub verdict: String,
     /// The caption that the talk displayed at this pause, if any.
-    pub card: Option<Card>,
+    pub(crate) card: Option<Card>,
     /// The rendered screen.
-    pub screen: Buffer,
+    pub(crate) screen: Buffer,
 }
 
 impl RehearsedScreen {

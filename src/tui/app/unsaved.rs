@@ -41,7 +41,7 @@ impl State {
     }
 
     /// Calls `then`, which closes or replaces the open run. If that is not saved, asks first.
-    pub fn discard_run(&mut self, then: impl FnOnce(&mut State) + Send + Sync + 'static) {
+    pub(crate) fn discard_run(&mut self, then: impl FnOnce(&mut State) + Send + Sync + 'static) {
         self.discard_run_for(Command::Open, then);
     }
 

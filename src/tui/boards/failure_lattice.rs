@@ -67,7 +67,7 @@ pub struct Lattice {
 
 impl Lattice {
     /// Returns whether any claim about two failure classes remains to be checked.
-    pub fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         self.error.is_none() && self.claim_results.len() < ARROWS.len()
     }
 

@@ -54,7 +54,7 @@ struct CellVerdict {
 
 impl Remedies {
     /// Creates the table for a protocol from its stored runs.
-    pub fn new(protocol: &'static str) -> Remedies {
+    pub(crate) fn new(protocol: &'static str) -> Remedies {
         let experiment = Runs::named(protocol, stored::SEEDS);
         let finished_runs = stored::runs(protocol);
         let mechanism_rows = match &experiment {
@@ -73,12 +73,12 @@ impl Remedies {
     }
 
     /// Returns whether this table is for `protocol`.
-    pub fn is_of(&self, protocol: &str) -> bool {
+    pub(crate) fn is_of(&self, protocol: &str) -> bool {
         self.protocol == protocol
     }
 
     /// Returns whether any runs are unfinished, which stored runs never are.
-    pub fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         self.finished_runs.iter().any(|run| !run.is_over())
     }
 

@@ -59,7 +59,7 @@ pub enum Board {
 
 impl Board {
     /// Returns whether results are still being computed.
-    pub fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         match self {
             Board::Switches(_) | Board::Table(_) | Board::Taxonomy(_) => false,
             Board::Lattice(lattice) => lattice.is_busy(),
@@ -68,7 +68,7 @@ impl Board {
     }
 
     /// Returns the footer label for Enter.
-    pub const fn enter(&self) -> &'static str {
+    pub(crate) const fn enter(&self) -> &'static str {
         match self {
             Board::Switches(_) => "toggle",
             Board::Table(_) | Board::Lattice(_) | Board::Remedies(_) => "open the run",

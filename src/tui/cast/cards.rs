@@ -142,7 +142,7 @@ fn record_messages(painter: &mut Painter<'_, '_>, packets: &[Packet], drawing: &
 
 impl<'a> Cards<'a> {
     /// Returns a stage with these cards and the walls of any partition, but no messages.
-    pub fn stage(self) -> Stage {
+    pub(crate) fn stage(self) -> Stage {
         let actors = &self.scene.actors;
         let cards = (0..actors.len()).map(|index| self.card(index)).collect();
         let mut stage = Stage { cards, fences: partition_walls(self.scene), ..Stage::default() };
@@ -256,7 +256,7 @@ impl<'a> Cards<'a> {
     }
 
     /// Returns the width of a card's lines while the actor is running and no value has changed.
-    pub fn usual_inner_width(self, actor: &'a Actor) -> u16 {
+    pub(crate) fn usual_inner_width(self, actor: &'a Actor) -> u16 {
         self.same_sized(actor).map(|other| self.inner_width(&unchanged(other))).max().unwrap_or(0)
     }
 

@@ -68,7 +68,7 @@ impl Anchors {
     }
 
     /// Highlights the targets of each pointer.
-    pub fn point(
+    pub(crate) fn point(
         &self,
         picture: &Picture,
         pointers: &[Vec<Claim>],

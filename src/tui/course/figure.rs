@@ -143,7 +143,7 @@ impl Figure<'_> {
     }
 
     /// Draws the current frame, and marks the pointers' targets once the animation is over.
-    pub fn draw(&self, context: &Context<'_>, canvas: &mut Canvas<'_>) -> FigureReport {
+    pub(crate) fn draw(&self, context: &Context<'_>, canvas: &mut Canvas<'_>) -> FigureReport {
         let area = canvas.area;
         let (picture, percent) = motion::frame(self.frames, self.played_us);
         let outage = picture.scenes.first().and_then(|scene| scene.day.as_ref());

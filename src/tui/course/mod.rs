@@ -67,7 +67,7 @@ struct OnCallCase {
 }
 
 impl LessonScreen {
-    pub fn new(name: String, player: Player) -> LessonScreen {
+    pub(crate) fn new(name: String, player: Player) -> LessonScreen {
         let mut screen = LessonScreen {
             name,
             player,
@@ -84,7 +84,7 @@ impl LessonScreen {
     }
 
     /// Switches to an edited version of the lesson, as near to the same beat as possible.
-    pub fn revise(&mut self, lesson: Arc<Lesson>) -> Vec<Request> {
+    pub(crate) fn revise(&mut self, lesson: Arc<Lesson>) -> Vec<Request> {
         if lesson == self.player.lesson {
             return Vec::new();
         }

@@ -130,7 +130,7 @@ pub(crate) struct Designer {
 
 impl Designer {
     /// Opens `brief`, or else the list at the first brief that `progress` has no result for.
-    pub fn new(brief: Option<&Brief>, progress: LessonProgress) -> Designer {
+    pub(crate) fn new(brief: Option<&Brief>, progress: LessonProgress) -> Designer {
         let first_unsolved =
             design::all().iter().find(|brief| records::best_cost(&progress, brief).is_none());
         Designer {
@@ -143,7 +143,7 @@ impl Designer {
     }
 
     /// Opens a brief, and keeps any earlier work on it.
-    pub fn show(&mut self, brief: &Brief) {
+    pub(crate) fn show(&mut self, brief: &Brief) {
         self.selected = brief.number();
         self.is_open = true;
         self.scroll = 0;

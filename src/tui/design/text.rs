@@ -144,7 +144,7 @@ pub(crate) struct CreditLine {
 }
 
 impl Report {
-    pub fn of(attempt: &Attempt) -> Report {
+    pub(crate) fn of(attempt: &Attempt) -> Report {
         let evaluation = &attempt.evaluation;
         let brief = evaluation.brief;
         if let Some((attack, defeat)) = evaluation.worst_defeat()

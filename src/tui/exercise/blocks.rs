@@ -44,7 +44,7 @@ pub(super) struct OpenChoices {
 
 impl Sheet {
     /// Inserts rows at the top.
-    pub fn prepend(&mut self, rows: Vec<Spans>) {
+    pub(crate) fn prepend(&mut self, rows: Vec<Spans>) {
         if let Some(open_choices) = &mut self.open_choices {
             open_choices.first_row += rows.len();
         }
@@ -69,7 +69,7 @@ pub(crate) fn open_choices(blocks: &[Block]) -> Vec<String> {
 
 impl Style<'_> {
     /// Lays out blocks from top to bottom, and records where the open choices are, for clicks.
-    pub fn lay_out(self, blocks: &[Block]) -> Sheet {
+    pub(crate) fn lay_out(self, blocks: &[Block]) -> Sheet {
         let mut sheet = Sheet::default();
         // A group is a run of blocks with no blank row between them, such as a question's choices.
         for group in blocks.chunk_by(Block::goes_on) {
@@ -93,7 +93,7 @@ impl Style<'_> {
 
     /// Lays out a section of the last page. Omits the prefix `Source:` from a citation, because the
     /// section already has a label beside it.
-    pub fn section(self, blocks: &[Block]) -> Vec<Spans> {
+    pub(crate) fn section(self, blocks: &[Block]) -> Vec<Spans> {
         blocks
             .iter()
             .flat_map(|block| match block {

@@ -27,7 +27,7 @@ pub(super) struct StepText {
 impl StepText {
     /// Lays out the text with blank rows if that leaves room for the figure, and otherwise without.
     /// `figure_height_min` is `None` if the step has no figure.
-    pub fn fit(
+    pub(crate) fn fit(
         context: &Context<'_>,
         exercise: &ExerciseController,
         page_area: Rect,
@@ -76,7 +76,7 @@ impl StepText {
     }
 
     /// Returns whether the text leaves at least `rows` of `height` free.
-    pub fn leaves(&self, rows: u16, height: u16) -> bool {
+    pub(crate) fn leaves(&self, rows: u16, height: u16) -> bool {
         self.above.len() + self.beneath.rows.len() + usize::from(rows) <= usize::from(height)
     }
 }

@@ -32,7 +32,7 @@ pub(crate) struct Animation {
 
 impl Animation {
     /// Appends a frame that is shown for `micros` microseconds.
-    pub fn add(&mut self, frame: &Buffer, palette: &ExportPalette, micros: u64) {
+    pub(crate) fn add(&mut self, frame: &Buffer, palette: &ExportPalette, micros: u64) {
         let mut backgrounds = String::new();
         let mut texts = String::new();
         for (row, cells) in frame.content.chunks(frame.area.width.into()).enumerate() {
@@ -56,7 +56,7 @@ impl Animation {
     }
 
     /// Returns the SVG document, for frames of `size` columns and rows.
-    pub fn finish(self, size: (u16, u16), palette: &ExportPalette) -> String {
+    pub(crate) fn finish(self, size: (u16, u16), palette: &ExportPalette) -> String {
         let mut groups: BTreeMap<(Layer, Changes), String> = BTreeMap::new();
         for ((layer, element), changes) in self.elements {
             groups.entry((layer, changes)).or_default().extend([&element, "\n"]);

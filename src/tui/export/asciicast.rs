@@ -24,7 +24,7 @@ pub(crate) struct Asciicast {
 
 impl Asciicast {
     /// Appends a frame that is shown for `micros` microseconds.
-    pub fn add(&mut self, frame: &Buffer, micros: u64) {
+    pub(crate) fn add(&mut self, frame: &Buffer, micros: u64) {
         // Write colours even if `NO_COLOR` is set. That variable describes this terminal, not the
         // one that will play the recording.
         crossterm::style::force_color_output(true);
@@ -46,7 +46,7 @@ impl Asciicast {
     }
 
     /// Returns the recording, for a terminal of `width` columns and `height` rows.
-    pub fn finish(mut self, (width, height): (u16, u16), palette: &ExportPalette) -> String {
+    pub(crate) fn finish(mut self, (width, height): (u16, u16), palette: &ExportPalette) -> String {
         // A player stops at the last event, so add one to keep the last frame on screen for its
         // duration. This event moves the cursor to the last row and shows the cursor again.
         self.output(&format!("\x1b[{height};1H\x1b[?25h"));

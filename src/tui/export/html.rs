@@ -16,7 +16,7 @@ use unicode_width::UnicodeWidthStr;
 use super::svg::{CellStyle, ExportPalette, escaped};
 
 /// Returns one HTML string per row of a frame, using the colours in `palette`.
-pub fn rows(buffer: &Buffer, palette: &ExportPalette) -> Vec<String> {
+pub(crate) fn rows(buffer: &Buffer, palette: &ExportPalette) -> Vec<String> {
     let columns = usize::from(buffer.area.width).max(1);
     buffer.content.chunks(columns).map(|cells| row(cells, palette)).collect()
 }

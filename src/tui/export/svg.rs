@@ -30,11 +30,11 @@ const TEXT_SIZE: usize = 15;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExportPalette {
     /// The default text colour, as `0xRRGGBB`.
-    pub foreground: u32,
+    pub(crate) foreground: u32,
     /// The default background colour, as `0xRRGGBB`.
-    pub background: u32,
+    pub(crate) background: u32,
     /// The 16 ANSI colours, as 24-bit RGB values.
-    pub palette: [u32; 16],
+    pub(crate) palette: [u32; 16],
 }
 
 impl ExportPalette {
@@ -48,7 +48,7 @@ impl ExportPalette {
         ],
     };
     /// Dark text on a white background.
-    pub const LIGHT: ExportPalette = ExportPalette {
+    pub(crate) const LIGHT: ExportPalette = ExportPalette {
         foreground: 0x20_2428,
         background: 0xff_ffff,
         palette: [
@@ -58,7 +58,7 @@ impl ExportPalette {
     };
 
     /// Returns the light or dark palette, whichever the theme is designed for.
-    pub fn under(theme: &Theme) -> ExportPalette {
+    pub(crate) fn under(theme: &Theme) -> ExportPalette {
         let is_light = matches!(theme.name.as_str(), "light" | "projector");
         if is_light { ExportPalette::LIGHT } else { ExportPalette::DARK }
     }

@@ -96,7 +96,7 @@ impl<'a> Entry<'a> {
     }
 
     /// Returns the name of the lesson, exercise or exam that the entry lists, if it lists one.
-    pub fn lesson_name(&self) -> Option<&str> {
+    pub(crate) fn lesson_name(&self) -> Option<&str> {
         match self.target {
             Target::Choice(Choice::Listed(listed)) if listed.is_lesson() => Some(&listed.name),
             _ => None,
@@ -104,7 +104,7 @@ impl<'a> Entry<'a> {
     }
 
     /// Returns whether this is the exercise that the course sets after its lesson.
-    pub fn is_task(&self) -> bool {
+    pub(crate) fn is_task(&self) -> bool {
         self.lesson_name().is_some_and(|name| TASKS.contains(&name))
     }
 }

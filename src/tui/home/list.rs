@@ -34,12 +34,12 @@ pub(super) struct Line {
 }
 
 impl Line {
-    pub const fn of_entry(index: usize, spans: Spans) -> Line {
+    pub(crate) const fn of_entry(index: usize, spans: Spans) -> Line {
         Line { entry: Some(index), spans }
     }
 
     /// Returns a row that belongs to no entry, such as a heading.
-    pub fn text(style: StyleRole, text: String) -> Line {
+    pub(crate) fn text(style: StyleRole, text: String) -> Line {
         Line { entry: None, spans: vec![(style, text)] }
     }
 }

@@ -41,7 +41,7 @@ const HEIGHT_MAX: u16 = 42;
 #[derive(Clone, Debug, Default)]
 pub struct Home {
     /// Index of the selected entry.
-    pub selected: usize,
+    pub(crate) selected: usize,
     /// The lessons, scenarios and saved runs that can be opened, or `None` if the list must be
     /// rebuilt before the next frame.
     pub listed: Option<Vec<HomeEntry>>,
@@ -49,7 +49,7 @@ pub struct Home {
 
 /// A selectable item on the home screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Choice<'a> {
+pub(crate) enum Choice<'a> {
     /// Goes back to the run that is open.
     Return(&'a str),
     /// Starts the default cluster, into which the user can inject faults freely.

@@ -36,7 +36,7 @@ pub(crate) struct Showcase {
 
 impl Showcase {
     /// Starts the cluster, and skips its first election.
-    pub fn new() -> Showcase {
+    pub(crate) fn new() -> Showcase {
         let scenario = read_scenario("home", SCENARIO).expect("the scenario is valid");
         let mut lab = Box::new(Lab::new(Session::new(scenario, 1), String::new()));
         lab.skip_first_second();
@@ -52,18 +52,18 @@ impl Showcase {
         Showcase { lab, awake_us: AWAKE_US }
     }
 
-    pub fn is_playing(&self) -> bool {
+    pub(crate) fn is_playing(&self) -> bool {
         self.lab.running
     }
 
     /// Lets the cluster run for another `AWAKE_US`.
-    pub fn wake(&mut self) {
+    pub(crate) fn wake(&mut self) {
         self.awake_us = AWAKE_US;
         self.lab.running = !self.lab.is_over();
     }
 
     /// Advances the run by `real_us` of real time, or until `out_of_time` says that a frame is due.
-    pub fn play(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
+    pub(crate) fn play(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
         self.lab.tick(real_us, out_of_time);
         self.awake_us = self.awake_us.saturating_sub(real_us.max(TICK_US_MIN));
         if self.awake_us == 0 {

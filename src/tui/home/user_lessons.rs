@@ -10,7 +10,7 @@ use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry, UserLess
 
 /// A lesson loaded from one of the user's files.
 #[derive(Clone, Debug)]
-pub struct UserLesson {
+pub(crate) struct UserLesson {
     file: UserLessonFile,
     /// The last version that loaded without errors.
     pub lesson: Option<LessonFile>,
@@ -32,7 +32,7 @@ impl UserLesson {
     }
 
     /// Returns the name used to open the lesson and to save its progress.
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.file.name
     }
 
@@ -51,7 +51,7 @@ impl UserLesson {
 }
 
 /// Formats a file error and its position as one line.
-pub fn in_a_line(report: &Report) -> String {
+pub(crate) fn in_a_line(report: &Report) -> String {
     let Report { line, column, message, expected, .. } = report;
     format!("line {line}, column {column}: {message}; expected {expected}")
 }

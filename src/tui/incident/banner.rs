@@ -94,7 +94,12 @@ pub(super) struct Banner<'a> {
 
 impl<'a> Banner<'a> {
     /// Lays out the banner. `spare_rows` is the number of rows that block letters may take.
-    pub fn new(view: &View<'_>, theme: &'a Theme, width: u16, spare_rows: u16) -> Banner<'a> {
+    pub(crate) fn new(
+        view: &View<'_>,
+        theme: &'a Theme,
+        width: u16,
+        spare_rows: u16,
+    ) -> Banner<'a> {
         // The status could give away the answer to a talk's question, so only name the what-if.
         if view.hides_status {
             let mut rows = Vec::new();
@@ -134,7 +139,7 @@ impl<'a> Banner<'a> {
 
     /// Leaves out the indicators. A plain-text headline is part of their first row, so that row
     /// stays.
-    pub fn without_indicators(mut self, view: &View<'_>) -> Banner<'a> {
+    pub(crate) fn without_indicators(mut self, view: &View<'_>) -> Banner<'a> {
         let first_row_has_headline = self.headline.is_empty() && !view.is_what_if();
         if first_row_has_headline {
             self.indicators.truncate(1);
@@ -144,12 +149,12 @@ impl<'a> Banner<'a> {
         self
     }
 
-    pub fn height(&self) -> u16 {
+    pub(crate) fn height(&self) -> u16 {
         let below = if self.indicator_column.is_some() { 0 } else { self.indicators.len() };
         (self.headline.len() + below) as u16
     }
 
-    pub fn draw(&self, area: Rect, buf: &mut Buffer) {
+    pub(crate) fn draw(&self, area: Rect, buf: &mut Buffer) {
         let (top, below) = split_top(area, self.headline.len() as u16);
         draw_rows(&self.headline, top, buf);
         for (row, row_area) in self.clock.iter().zip(styled_row::rows(top)) {

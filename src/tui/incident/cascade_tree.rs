@@ -63,7 +63,7 @@ pub(super) struct CascadeTree<'a> {
 }
 
 impl<'a> CascadeTree<'a> {
-    pub fn new(run: &'a IncidentRun, margin: Margin, width: u16) -> CascadeTree<'a> {
+    pub(crate) fn new(run: &'a IncidentRun, margin: Margin, width: u16) -> CascadeTree<'a> {
         let steps = steps_of(run);
         let classes = steps.iter().map(|&step| run.incident.step(step).class_title().len());
         let class_width = classes.max().unwrap_or(0) + GAP;
@@ -95,13 +95,18 @@ impl<'a> CascadeTree<'a> {
     }
 
     /// Lays out the heading and every step of the run, in at most `height` rows.
-    pub fn whole<'t>(&self, height: usize, theme: &'t Theme) -> Vec<Row<'t>> {
+    pub(crate) fn whole<'t>(&self, height: usize, theme: &'t Theme) -> Vec<Row<'t>> {
         self.rows(&steps_of(self.run), height, theme)
     }
 
     /// Lays out the heading and `steps`, in at most `height` rows. If they do not fit, a latent
     /// fault at the top is left out first, and then the ends of the other chains than the newest.
-    pub fn rows<'t>(&self, steps: &[usize], height: usize, theme: &'t Theme) -> Vec<Row<'t>> {
+    pub(crate) fn rows<'t>(
+        &self,
+        steps: &[usize],
+        height: usize,
+        theme: &'t Theme,
+    ) -> Vec<Row<'t>> {
         let incident = self.run.incident;
         let cascade = steps.iter().filter(|&&step| step < incident.cascade.len());
         let Some(&newest) = cascade.clone().next_back() else { return Vec::new() };

@@ -95,7 +95,7 @@ impl Lane<'_> {
 }
 
 impl<'a> Map<'a> {
-    pub const fn of(run: &'a IncidentRun) -> Map<'a> {
+    pub(crate) const fn of(run: &'a IncidentRun) -> Map<'a> {
         Map {
             run,
             labels: &[],
@@ -117,7 +117,7 @@ impl<'a> Map<'a> {
         u16::from(!incident.lookup.is_empty()) + u16::from(!incident.request.is_empty())
     }
 
-    pub fn height(&self, theme: &Theme, width: u16) -> u16 {
+    pub(crate) fn height(&self, theme: &Theme, width: u16) -> u16 {
         self.diagram(theme, width).height() + self.lane_rows()
     }
 
@@ -192,7 +192,7 @@ impl<'a> Map<'a> {
     }
 
     /// Draws the map at the top of `area`.
-    pub fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    pub(crate) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let mut diagram = self.diagram(theme, area.width);
         if let Some(subjects) = self.subjects {
             diagram.keep_strips_mentioning(subjects);

@@ -81,7 +81,7 @@ pub(super) struct Baseline {
 }
 
 impl Baseline {
-    pub fn what_if_label(&self) -> String {
+    pub(crate) fn what_if_label(&self) -> String {
         format!("WHAT IF: {}", self.change)
     }
 }
@@ -101,7 +101,7 @@ pub(super) fn step_samples(run: &IncidentRun) -> BTreeSet<usize> {
 }
 
 impl<'a> View<'a> {
-    pub fn of(player: &'a IncidentPlayer, lab: &'a Lab) -> View<'a> {
+    pub(crate) fn of(player: &'a IncidentPlayer, lab: &'a Lab) -> View<'a> {
         let incident = player.incident;
         let known_run = player.known_run(lab.session());
         let now = lab.shown_sample().min(known_run.current_sample());
@@ -138,24 +138,24 @@ impl<'a> View<'a> {
 
     /// Returns whether the run on screen is a *what-if*: a run with changes, which is compared with
     /// the real incident.
-    pub const fn is_what_if(&self) -> bool {
+    pub(crate) const fn is_what_if(&self) -> bool {
         self.baseline.is_some()
     }
 
     /// Returns whether there is nothing left to play.
-    pub fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         self.measurements.is_over() && !self.player.playhead.is_at_comparison()
     }
 
     /// Returns how much may be shown about the incident's event at index `step`. A lesson that asks
     /// about an event hides it or its labels, so as not to give the answer away.
-    pub fn visibility(&self, step: usize) -> Visibility {
+    pub(crate) fn visibility(&self, step: usize) -> Visibility {
         let id = &self.incident.step(step).id;
         self.lab.exercise.as_deref().map_or(Visibility::Shown, |exercise| exercise.visibility(id))
     }
 
     /// Lists the incident's visible events in chronological order.
-    pub fn visible_events(&self) -> Vec<Occurrence> {
+    pub(crate) fn visible_events(&self) -> Vec<Occurrence> {
         let mut steps = self.measurements.timeline();
         if self.lab.user_controls_time() && self.user_faults.is_empty() {
             steps.truncate(self.player.playhead.steps_told);
@@ -165,13 +165,13 @@ impl<'a> View<'a> {
     }
 
     /// Lists the indices of the visible events, in chronological order.
-    pub fn visible_steps(&self) -> Vec<usize> {
+    pub(crate) fn visible_steps(&self) -> Vec<usize> {
         self.visible_events().into_iter().map(|event| event.step).collect()
     }
 
     /// Returns the index of the incident event to highlight: the one that a lesson is asking about,
     /// or else the one that the user selected, or else the latest.
-    pub fn selected(&self) -> Option<usize> {
+    pub(crate) fn selected(&self) -> Option<usize> {
         let steps = self.visible_steps();
         let asked_about =
             steps.iter().find(|&&step| self.visibility(step) == Visibility::Unlabelled);

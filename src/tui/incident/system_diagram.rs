@@ -48,7 +48,7 @@ pub(in crate::tui) struct Highlight<'a> {
 }
 
 impl Highlight<'_> {
-    pub const NONE: Self = Highlight { labels: &[], style: StyleRole::Accent };
+    pub(crate) const NONE: Self = Highlight { labels: &[], style: StyleRole::Accent };
 }
 
 /// Which of its two texts a label or a status shows.
@@ -150,7 +150,7 @@ fn select_elements<'a>(map: &'a [Element], labels: &[String]) -> Vec<&'a Element
 
 impl<'a> SystemDiagram<'a> {
     /// Lays out the whole map, with the faults that the user has injected.
-    pub fn of_view(view: &'a View<'_>, theme: &'a Theme, columns: u16) -> SystemDiagram<'a> {
+    pub(crate) fn of_view(view: &'a View<'_>, theme: &'a Theme, columns: u16) -> SystemDiagram<'a> {
         let mut diagram = SystemDiagram {
             user_faults: &view.user_faults,
             hides_status: view.hides_status,
@@ -166,7 +166,7 @@ impl<'a> SystemDiagram<'a> {
     }
 
     /// Lays out only the places and links with these `labels`, or all if none is given.
-    pub fn of_labels(
+    pub(crate) fn of_labels(
         run: &'a IncidentRun,
         labels: &[String],
         theme: &'a Theme,
@@ -276,12 +276,12 @@ impl<'a> SystemDiagram<'a> {
     }
 
     /// Returns the number of rows above the status strips.
-    pub fn top_height(&self) -> u16 {
+    pub(crate) fn top_height(&self) -> u16 {
         if self.widths.is_some() { BOX_ROWS } else { self.list().len() as u16 }
     }
 
     /// Removes the rows below the boxes, unless one of them shows a text of `wanted`.
-    pub fn keep_strips_mentioning(&mut self, wanted: &[&str]) {
+    pub(crate) fn keep_strips_mentioning(&mut self, wanted: &[&str]) {
         let is_wanted = self.below.iter().any(|row| wanted.iter().any(|text| row.contains(text)));
         if !is_wanted {
             self.below.clear();
@@ -290,17 +290,17 @@ impl<'a> SystemDiagram<'a> {
 
     /// Returns the offset of the middle of an element, unless it is left out or the diagram is a
     /// list.
-    pub fn middle_of(&self, label: &str) -> Option<u16> {
+    pub(crate) fn middle_of(&self, label: &str) -> Option<u16> {
         let index = self.elements.iter().position(|element| element.label() == label)?;
         let widths = self.widths.as_ref()?;
         Some(widths[..index].iter().sum::<u16>() + widths[index] / 2)
     }
 
-    pub fn height(&self) -> u16 {
+    pub(crate) fn height(&self) -> u16 {
         self.top_height() + self.below.len() as u16
     }
 
-    pub fn draw(&self, area: Rect, buf: &mut Buffer) {
+    pub(crate) fn draw(&self, area: Rect, buf: &mut Buffer) {
         if area.height < self.height() {
             return;
         }

@@ -207,7 +207,7 @@ pub enum TalkAction {
 
 /// The help section that lists an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Group {
+pub(crate) enum Group {
     /// The help section for actions that inject and heal faults.
     Faults,
     /// The help section for actions that move through simulated time.
@@ -220,10 +220,10 @@ pub enum Group {
 
 impl Group {
     /// All groups, in the order that help shows them.
-    pub const ALL: [Group; 4] = [Group::Faults, Group::Time, Group::Looking, Group::Program];
+    pub(crate) const ALL: [Group; 4] = [Group::Faults, Group::Time, Group::Looking, Group::Program];
 
     /// Returns the heading of this section of the help screen.
-    pub const fn title(self) -> &'static str {
+    pub(crate) const fn title(self) -> &'static str {
         match self {
             Group::Faults => "Inject and heal faults",
             Group::Time => "Simulated time",
@@ -271,16 +271,16 @@ pub(crate) const EVERY_SCREEN: &[Scope] =
     &[Lab, Manual, Course, Menu, Taxonomy, Table, OnCall, Debrief, Design];
 
 impl Command {
-    pub const UP: Command = Command::Move(Arrow::Up);
-    pub const DOWN: Command = Command::Move(Arrow::Down);
-    pub const LEFT: Command = Command::Move(Arrow::Left);
-    pub const RIGHT: Command = Command::Move(Arrow::Right);
-    pub const PAGE_UP: Command = Command::Page(Arrow::Up);
-    pub const PAGE_DOWN: Command = Command::Page(Arrow::Down);
+    pub(crate) const UP: Command = Command::Move(Arrow::Up);
+    pub(crate) const DOWN: Command = Command::Move(Arrow::Down);
+    pub(crate) const LEFT: Command = Command::Move(Arrow::Left);
+    pub(crate) const RIGHT: Command = Command::Move(Arrow::Right);
+    pub(crate) const PAGE_UP: Command = Command::Page(Arrow::Up);
+    pub(crate) const PAGE_DOWN: Command = Command::Page(Arrow::Down);
 
     /// Returns the common command that a former one stands for, or else the command itself.
     #[must_use]
-    pub const fn current(self) -> Command {
+    pub(crate) const fn current(self) -> Command {
         match self {
             Command::Former(Former::Undo) => Command::StepBack,
             Command::Former(Former::FreePlay | Former::OpenInLab) => Command::OpenLab,
@@ -290,11 +290,11 @@ impl Command {
     }
 
     /// Returns whether it is one of the common commands whose effect depends on the screen.
-    pub const fn is_contextual(self) -> bool {
+    pub(crate) const fn is_contextual(self) -> bool {
         matches!(self, Command::StepBack | Command::OpenLab | Command::Glossary)
     }
 
-    pub fn applies_everywhere(self) -> bool {
+    pub(crate) fn applies_everywhere(self) -> bool {
         self.definition().scopes == EVERY_SCREEN
     }
 }

@@ -87,7 +87,7 @@ impl Modifiers {
 
     /// Returns these modifiers with Shift cleared.
     #[must_use]
-    pub const fn without_shift(self) -> Modifiers {
+    pub(crate) const fn without_shift(self) -> Modifiers {
         Modifiers { shift: false, ..self }
     }
 }

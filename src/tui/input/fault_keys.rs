@@ -11,7 +11,7 @@ use faultlab_protocols::faults::{Class, FAULTS, Variant};
 
 /// Returns the fault classes bound to a digit. Most digits have one class, but two related classes
 /// may share a digit.
-pub fn classes(digit: char) -> impl Iterator<Item = &'static Class> {
+pub(crate) fn classes(digit: char) -> impl Iterator<Item = &'static Class> {
     FAULTS.iter().copied().filter(move |class| class.digit == digit)
 }
 
@@ -68,6 +68,6 @@ pub(crate) fn offered_variant(
 
 /// Finds a fault variant by the digit key of its failure class and its letter key.
 #[cfg(test)]
-pub fn variant(digit: char, letter: char) -> Option<&'static Variant> {
+pub(crate) fn variant(digit: char, letter: char) -> Option<&'static Variant> {
     variants(digit).find(|variant| variant.letter == letter)
 }

@@ -29,7 +29,7 @@ type LastWrite = Box<dyn FnOnce() -> String + Send>;
 pub(crate) struct WriteGuard(());
 
 impl WriteGuard {
-    pub fn new() -> WriteGuard {
+    pub(crate) fn new() -> WriteGuard {
         *lock_writes() += 1;
         WriteGuard(())
     }

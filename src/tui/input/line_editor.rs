@@ -5,7 +5,7 @@ use tui_input::{Input, InputRequest};
 use super::{Code, Key, Modifiers};
 
 /// Applies a key press to a text input.
-pub fn type_into(line: &mut Input, key: Key) {
+pub(crate) fn type_into(line: &mut Input, key: Key) {
     if let Some(request) = edit_for_key(key) {
         line.handle(request);
     }

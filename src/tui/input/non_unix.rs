@@ -23,7 +23,7 @@ impl Input {
     ///
     /// # Errors
     /// Fails if the thread cannot be created.
-    pub fn open(_: &Keymap) -> io::Result<Input> {
+    pub(crate) fn open(_: &Keymap) -> io::Result<Input> {
         let (sender, events) = mpsc::channel(EVENTS_MAX);
         thread::Builder::new().name("input".to_owned()).spawn(move || listen(&sender))?;
         Ok(Input { events })

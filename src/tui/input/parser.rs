@@ -83,7 +83,7 @@ impl Parser {
     }
 
     /// Returns whether buffered input is waiting for more bytes or for the idle timeout.
-    pub fn waits(&self) -> bool {
+    pub(crate) fn waits(&self) -> bool {
         !self.pending.is_empty() || self.paste.as_ref().is_some_and(Paste::has_changed_since_idle)
     }
 

@@ -47,7 +47,7 @@ impl Input {
     ///
     /// # Errors
     /// Fails if the thread, its socket pair or the resize signal handler cannot be created.
-    pub fn open(keymap: &Keymap) -> io::Result<Input> {
+    pub(crate) fn open(keymap: &Keymap) -> io::Result<Input> {
         let resized = signal(SignalKind::window_change())?;
         let (keep_alive, drop_signal) = UnixStream::pair()?;
         let (sender, events) = mpsc::channel(BATCHES_MAX);

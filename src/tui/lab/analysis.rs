@@ -23,7 +23,7 @@ const CACHED_CHAINS_MAX: usize = 64;
 
 impl Lab {
     /// Returns whether the search for a fix is still running.
-    pub fn is_searching_for_fix(&self) -> bool {
+    pub(crate) fn is_searching_for_fix(&self) -> bool {
         self.remedy_search.as_ref().is_some_and(|search| !search.is_done())
     }
 

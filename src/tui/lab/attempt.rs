@@ -69,17 +69,17 @@ pub(crate) struct Attempt {
 }
 
 impl Attempt {
-    pub fn has_result(&self) -> bool {
+    pub(crate) fn has_result(&self) -> bool {
         !matches!(self.phase, Phase::Choosing | Phase::Playing)
     }
 
     /// Returns whether the attempt is shown as frames, which only the first task is.
-    pub const fn uses_frames(&self) -> bool {
+    pub(crate) const fn uses_frames(&self) -> bool {
         !self.frames.is_empty()
     }
 
     /// Returns how far the frames have played, or `None` if they are not playing.
-    pub fn frames_us(&self) -> Option<u64> {
+    pub(crate) fn frames_us(&self) -> Option<u64> {
         let played_us = motion::LEAD_US + self.played_us / FRAMES_SLOWDOWN;
         let is_moving = self.uses_frames() && played_us < motion::end_us(&self.frames);
         (self.phase == Phase::Playing && is_moving).then_some(played_us)

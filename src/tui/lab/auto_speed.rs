@@ -13,7 +13,7 @@ use crate::tui::widgets::event_glyphs;
 
 /// The recommended playback speed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum RecommendedSpeed {
+pub(crate) enum RecommendedSpeed {
     /// Play at normal speed.
     #[default]
     Steady,
@@ -39,7 +39,7 @@ const SLOW_PERIOD: Span = Span::millis(30);
 const MILESTONES_MAX: usize = 64;
 
 /// Returns the recommended speed for the current state of the run.
-pub fn read(lab: &Lab) -> RecommendedSpeed {
+pub(crate) fn read(lab: &Lab) -> RecommendedSpeed {
     if is_starting_up(lab) {
         return RecommendedSpeed::Opening;
     }

@@ -35,7 +35,7 @@ const NAME_MARGIN: usize = 2;
 /// The node, client or monitor whose point of view the screen shows. The screen then hides
 /// everything that this observer cannot know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Viewpoint {
+pub(crate) enum Viewpoint {
     /// Show the cluster as the selected node sees it, or as the leader does if none is selected.
     Node,
     /// Show the cluster as the scenario's first client sees it.

@@ -30,7 +30,7 @@ pub(crate) enum Group {
 }
 
 impl Group {
-    pub const fn heading(self) -> &'static str {
+    pub(crate) const fn heading(self) -> &'static str {
         match self {
             Group::WhatIf => "WHAT IF",
             Group::Defences => "DEFENCES",
@@ -44,7 +44,7 @@ impl Group {
     }
 
     /// Returns the heading of a comparison that has no special meaning for the run.
-    pub const fn of(variant: &RunVariant) -> Group {
+    pub(crate) const fn of(variant: &RunVariant) -> Group {
         match variant {
             RunVariant::Without(..) => Group::Faults,
             RunVariant::Named(..) => Group::WhatIf,
@@ -59,12 +59,12 @@ impl Group {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MenuRow {
     pub(crate) group: Group,
-    pub choice: Choice,
+    pub(crate) choice: Choice,
 }
 
 /// What choosing a row does.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Choice {
+pub(crate) enum Choice {
     /// Opens this comparison.
     Run(RunVariant),
     /// Asks for another value of the setting at `path`.

@@ -14,9 +14,9 @@ pub struct ComparisonView {
     pub run: ComparisonRun,
     /// A description of how the comparison run differs from the main run: `without F1 (n1
     /// stopped)`.
-    pub name: String,
+    pub(crate) name: String,
     /// A snapshot of the comparison run's nodes, links and messages.
-    pub snapshot: WorldSnapshot,
+    pub(crate) snapshot: WorldSnapshot,
     /// The comparison run's faults so far, each with its status.
     pub faults: Vec<(Fault, FaultStatus)>,
 }
@@ -34,13 +34,13 @@ impl ComparisonView {
     }
 
     /// Returns whether the comparison run has reached the same virtual time as the main run.
-    pub fn has_caught_up_with(&self, run: &Session) -> bool {
+    pub(crate) fn has_caught_up_with(&self, run: &Session) -> bool {
         self.session().clock() == run.clock()
     }
 
     /// Advances or rewinds the comparison run to the virtual time of `run`, stopping early if
     /// `out_of_time` returns `true`.
-    pub fn follow(&mut self, run: &Session, out_of_time: &mut dyn FnMut() -> bool) {
+    pub(crate) fn follow(&mut self, run: &Session, out_of_time: &mut dyn FnMut() -> bool) {
         loop {
             let has_caught_up = self.run.follow(run, STEPS_PER_SLICE);
             if has_caught_up || out_of_time() {
@@ -53,7 +53,7 @@ impl ComparisonView {
 
     /// Applies a user command to the comparison run, at the current virtual time of the main run
     /// `run`.
-    pub fn apply(&mut self, run: &Session, command: RunCommand) {
+    pub(crate) fn apply(&mut self, run: &Session, command: RunCommand) {
         self.follow(run, &mut || false);
         self.run.session.apply(command);
     }

@@ -50,7 +50,7 @@ struct HeadlineFinding {
 }
 
 impl Substitutes {
-    pub fn of(run: &Assessment<'_>, subject: &Subject) -> Substitutes {
+    pub(crate) fn of(run: &Assessment<'_>, subject: &Subject) -> Substitutes {
         let headline = subject.finding.as_ref().map(|finding| HeadlineFinding {
             finding: finding.clone(),
             cluster: Still::of(run.session, &Moment::of_finding(run.session, finding)),
@@ -72,7 +72,7 @@ impl Substitutes {
 
     /// Chooses the picture for `line`, a sentence on the causes of `finding`. `diagram` has the
     /// sentence's own messages, and `recap` is the first page of the screen.
-    pub fn choose<'a>(
+    pub(crate) fn choose<'a>(
         &'a self,
         finding: &Finding,
         line: &'a Line,

@@ -38,7 +38,7 @@ const WAIT_MAX_US: u64 = 3_000_000;
 #[derive(Clone, Debug)]
 pub struct ExerciseController {
     /// The name used to open the exercise.
-    pub name: String,
+    pub(crate) name: String,
     /// The exercise page that is currently shown.
     pub page: Page,
     pub(super) tutor: Tutor,
@@ -143,7 +143,7 @@ impl ExerciseController {
     }
 
     /// Rebuilds the page from the current state of the run.
-    pub fn refresh(&mut self, session: &Session) {
+    pub(crate) fn refresh(&mut self, session: &Session) {
         self.page = self.tutor.screen(session);
         if let Some((_, review)) = &self.review {
             "Review".clone_into(&mut self.page.title);
@@ -259,13 +259,18 @@ impl ExerciseController {
     }
 
     /// Returns why user commands are blocked, or `None` if they are allowed.
-    pub fn locked(&self) -> Option<&'static str> {
+    pub(crate) fn locked(&self) -> Option<&'static str> {
         self.page.locked
     }
 
     /// Advances the run towards `target`, stopping early if the current exercise step completes.
     /// Returns `false` if `moves_max` simulation steps were not enough.
-    pub fn advance(&mut self, session: &mut Session, target: Instant, moves_max: u64) -> bool {
+    pub(crate) fn advance(
+        &mut self,
+        session: &mut Session,
+        target: Instant,
+        moves_max: u64,
+    ) -> bool {
         // The narration of an attempt may go on after the goal is reached.
         if self.attempt().is_some() && self.tutor.is_closed() {
             return session.advance_to(target, moves_max);
@@ -276,7 +281,7 @@ impl ExerciseController {
     /// Returns the virtual time to advance to in this tick. This is `usual`, the time reached at
     /// the current speed, unless the exercise step would then take longer than `WAIT_MAX_US` to
     /// play. In that case it is a later time.
-    pub fn hurry(&mut self, from: Instant, usual: Instant, real_us: u64) -> Instant {
+    pub(crate) fn hurry(&mut self, from: Instant, usual: Instant, real_us: u64) -> Instant {
         let due = self.tutor.due();
         if self.wait.due != due {
             self.wait = StepWait { due, waited_us: 0 };
@@ -295,7 +300,7 @@ impl ExerciseController {
 
     /// Applies a user command if the exercise allows it, and returns whether playback should run.
     /// During an exercise task, playback stays paused until the learner's first command.
-    pub fn apply(&mut self, session: &mut Session, command: RunCommand) -> bool {
+    pub(crate) fn apply(&mut self, session: &mut Session, command: RunCommand) -> bool {
         // Ignore the error if the exercise rejects the command, because the user was already told
         // why when they pressed the key.
         let _ = self.tutor.apply(session, command);
@@ -308,7 +313,7 @@ impl ExerciseController {
 
     /// Checks whether the current exercise step is complete after the user has stepped through the
     /// run manually.
-    pub fn judge(&mut self, session: &Session) {
+    pub(crate) fn judge(&mut self, session: &Session) {
         self.tutor.judge(session);
     }
 
@@ -356,12 +361,12 @@ impl ExerciseController {
     }
 
     /// Returns whether the exercise controls the run, as opposed to free play.
-    pub fn controls_run(&self) -> bool {
+    pub(crate) fn controls_run(&self) -> bool {
         self.page.kind != FREE_PLAY
     }
 
     /// Returns the runs that the exercise shows side by side, with their display names.
-    pub fn beside(&self) -> Option<(&SideBySideRuns, Vec<String>)> {
+    pub(crate) fn beside(&self) -> Option<(&SideBySideRuns, Vec<String>)> {
         Some((self.tutor.beside()?, self.tutor.names_beside()))
     }
 
@@ -397,7 +402,7 @@ impl ExerciseController {
     }
 
     /// Returns a message about what the learner must do before continuing.
-    pub fn pending_instruction(&self) -> &'static str {
+    pub(crate) fn pending_instruction(&self) -> &'static str {
         match self.attempt() {
             Some(attempt) if attempt.phase == Phase::Playing => attempt_page::WATCH,
             _ => self.tutor.first(),
@@ -405,7 +410,7 @@ impl ExerciseController {
     }
 
     /// Returns whether the exercise is waiting for an answer.
-    pub fn awaits_answer(&self) -> bool {
+    pub(crate) fn awaits_answer(&self) -> bool {
         let mut offers = self.page.offers.iter();
         offers.any(|offer| matches!(offer.input, Input::Digit(_) | Input::Reason(_)))
     }
@@ -500,7 +505,7 @@ impl Lab {
 
 /// The remaining questions of a review and the score so far.
 #[derive(Clone, Debug, Default)]
-pub struct Review {
+pub(crate) struct Review {
     pub(crate) remaining: VecDeque<Topic>,
     /// Position of the current question in the review, starting at 1.
     pub number: usize,

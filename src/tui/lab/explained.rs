@@ -156,7 +156,7 @@ fn separate_diagram(session: &Session, exhibit: &Exhibit, names: &ValueNames) ->
 impl Explained {
     /// Builds the diagrams for `brief`. A violation has one shared diagram, into which its
     /// sentences point. In an outage, each sentence has an example of its own.
-    pub fn new(session: &Session, finding: Finding, brief: Brief) -> Explained {
+    pub(crate) fn new(session: &Session, finding: Finding, brief: Brief) -> Explained {
         let mut shared = Excerpt::new(session);
         add_events(&mut shared, &brief.witnesses);
         shared.add_rival_writes(&brief.witnesses);

@@ -28,7 +28,7 @@ const SERVING_PERIOD: Span = Span::secs(1);
 
 impl Lab {
     /// Returns the target of the next fault.
-    pub fn target(&self) -> Target {
+    pub(crate) fn target(&self) -> Target {
         if let Selection::Member(selected) | Selection::Link(selected, _) = self.selection
             && selected.is_node()
         {
@@ -144,7 +144,7 @@ impl Lab {
 
     /// Returns the label of what a fault of `class` would target: `n2`, `the leader`, or a link
     /// such as `n1→n3` if the class has link faults.
-    pub fn target_label(&self, class: &Class) -> String {
+    pub(crate) fn target_label(&self, class: &Class) -> String {
         let has_link_faults =
             class.variants.iter().any(|variant| variant.target_kinds.contains(&TargetKind::Link));
         match self.selection {

@@ -53,7 +53,7 @@ struct RunPosition {
 
 impl Follower {
     /// Returns the shot on the screen, unless a fault or a repair has outdated it.
-    pub fn current_shot(&self) -> Option<&Shot> {
+    pub(crate) fn current_shot(&self) -> Option<&Shot> {
         if self.is_outdated { None } else { self.focus.shot.as_ref() }
     }
 
@@ -62,7 +62,7 @@ impl Follower {
     }
 
     /// Returns whether the shot on the screen is over, and its result has been read.
-    pub fn is_finished(&self, now: Instant) -> bool {
+    pub(crate) fn is_finished(&self, now: Instant) -> bool {
         let Some(shot) = &self.focus.shot else {
             return true;
         };

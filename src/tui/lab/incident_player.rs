@@ -108,28 +108,28 @@ pub(crate) enum IncidentMode {
 }
 
 impl IncidentMode {
-    pub fn shown(&self) -> Option<&IncidentPlayer> {
+    pub(crate) fn shown(&self) -> Option<&IncidentPlayer> {
         if let IncidentMode::Shown(player) = self { Some(player) } else { None }
     }
 
-    pub fn shown_mut(&mut self) -> Option<&mut IncidentPlayer> {
+    pub(crate) fn shown_mut(&mut self) -> Option<&mut IncidentPlayer> {
         if let IncidentMode::Shown(player) = self { Some(player) } else { None }
     }
 
     /// Returns the incident, even if the user has left it for the lab.
-    pub fn player(&self) -> Option<&IncidentPlayer> {
+    pub(crate) fn player(&self) -> Option<&IncidentPlayer> {
         match self {
             IncidentMode::None => None,
             IncidentMode::Shown(player) | IncidentMode::Parked(player) => Some(player),
         }
     }
 
-    pub const fn is_parked(&self) -> bool {
+    pub(crate) const fn is_parked(&self) -> bool {
         matches!(self, IncidentMode::Parked(_))
     }
 
     /// Goes from the incident to the lab, or back.
-    pub fn swap(&mut self) {
+    pub(crate) fn swap(&mut self) {
         *self = match std::mem::take(self) {
             IncidentMode::None => IncidentMode::None,
             IncidentMode::Shown(player) => IncidentMode::Parked(player),
@@ -159,7 +159,7 @@ pub(crate) struct WhatIfMenu {
 }
 
 impl IncidentPlayer {
-    pub fn new(incident: &'static Incident, session: &Session) -> IncidentPlayer {
+    pub(crate) fn new(incident: &'static Incident, session: &Session) -> IncidentPlayer {
         let scenario = session.scenario();
         let suggested = incident.what_ifs.iter().position(|what_if| what_if.suggested);
         let applied_what_ifs = incident.applied_what_ifs(scenario);
@@ -207,17 +207,17 @@ impl IncidentPlayer {
 
     /// Returns the indices of the what-ifs that produce the session's scenario, or `None` if it
     /// differs from the real incident in any other way.
-    pub fn applied_what_ifs(&self) -> Option<&[usize]> {
+    pub(crate) fn applied_what_ifs(&self) -> Option<&[usize]> {
         self.applied_what_ifs.as_deref()
     }
 
     /// Returns whether the run is a what-if, or has typed settings, and has not been repaired.
-    pub fn is_what_if(&self) -> bool {
+    pub(crate) fn is_what_if(&self) -> bool {
         self.repairs.is_none() && !matches!(self.applied_what_ifs(), Some([]))
     }
 
     /// Returns the first sentence of the story.
-    pub fn opening(&self) -> String {
+    pub(crate) fn opening(&self) -> String {
         let incident = self.incident;
         match self.applied_what_ifs().unwrap_or_default() {
             [] if let Some(settings) = &self.typed_settings => {
@@ -241,7 +241,7 @@ impl IncidentPlayer {
     }
 
     /// Names the settings in which the run that is shown differs from the baseline, if any.
-    pub fn settings(&self) -> Option<String> {
+    pub(crate) fn settings(&self) -> Option<String> {
         let incident = self.incident;
         if let Some(repairs) = &self.repairs {
             return Some(repairs.title(incident));
@@ -258,7 +258,7 @@ impl IncidentPlayer {
     }
 
     /// Returns which parts the story has.
-    pub fn telling(&self, session: &Session) -> Telling {
+    pub(crate) fn telling(&self, session: &Session) -> Telling {
         if self.is_brief {
             return Telling::default();
         }
@@ -272,7 +272,7 @@ impl IncidentPlayer {
     }
 
     /// Keeps up with a session that a lesson has replaced, or that something else has moved.
-    pub fn sync(&mut self, session: &Session) {
+    pub(crate) fn sync(&mut self, session: &Session) {
         let scenario = session.scenario();
         if self.scenario != *scenario {
             self.scenario = scenario.clone();
@@ -297,7 +297,7 @@ impl IncidentPlayer {
     }
 
     /// Returns all that is known of the run that is shown, including what is still to be played.
-    pub fn known_run(&self, session: &Session) -> IncidentRun {
+    pub(crate) fn known_run(&self, session: &Session) -> IncidentRun {
         if let Some(stored) = &self.stored
             && session.commands().is_empty()
         {
@@ -410,7 +410,7 @@ impl IncidentPlayer {
 
     /// Rates how close the current time is to an event of the incident. Automatic playback slows
     /// down near those events.
-    pub fn event_proximity(&self, session: &Session) -> EventProximity {
+    pub(crate) fn event_proximity(&self, session: &Session) -> EventProximity {
         let now = sample_at(session.clock());
         let timeline = self.known_run(session).timeline();
         let event_samples = timeline.iter().map(|event| event.sample).filter(|sample| *sample > 0);

@@ -132,7 +132,7 @@ impl Lab {
 
     /// Heals the faults of the selected node or link, or the latest fault if nothing is selected.
     /// Returns a message for the user, if any.
-    pub fn heal(&mut self) -> Option<String> {
+    pub(crate) fn heal(&mut self) -> Option<String> {
         let ids = self.selected_faults();
         if ids.is_empty() {
             return Some("the selection has no fault; press 0 again to heal all faults".to_owned());
@@ -153,7 +153,7 @@ impl Lab {
     }
 
     /// Heals every fault. Returns a message for the user.
-    pub fn heal_all(&mut self) -> Option<String> {
+    pub(crate) fn heal_all(&mut self) -> Option<String> {
         self.last_target = None;
 
         // The harm of an incident's own faults outlives them, so only the user's are healed.
@@ -263,7 +263,7 @@ impl Lab {
     }
 
     /// Pauses playback and steps forward by one event. Returns `false` if there are no more events.
-    pub fn forwards(&mut self) -> bool {
+    pub(crate) fn forwards(&mut self) -> bool {
         self.running = false;
         let moved = self.session.step();
         if let Some(exercise) = self.exercise.as_deref_mut() {
@@ -274,7 +274,7 @@ impl Lab {
     }
 
     /// Pauses playback and steps back by one event. Returns `false` at the start of the run.
-    pub fn backwards(&mut self) -> bool {
+    pub(crate) fn backwards(&mut self) -> bool {
         self.running = false;
         let moved = self.session.back();
         self.select_newest();
@@ -282,7 +282,7 @@ impl Lab {
     }
 
     /// Seeks to a position in the run and pauses there.
-    pub fn seek(&mut self, to: Seek) -> bool {
+    pub(crate) fn seek(&mut self, to: Seek) -> bool {
         self.running = false;
         // A user who rewinds wants to see the slow motion again.
         self.pacing.last_injection = None;
@@ -295,7 +295,7 @@ impl Lab {
     /// Advances to the next milestone (an election, fault, error or failure), simulating further if
     /// none is known yet. Returns whether one was found.
     #[cfg(test)]
-    pub fn next_milestone(&mut self) -> bool {
+    pub(crate) fn next_milestone(&mut self) -> bool {
         self.next_milestone_unless_stopped(&Meter::default()) == Some(true)
     }
 
@@ -360,7 +360,7 @@ impl Lab {
 
     /// Switches to the branch of the run's history at `index`, positioned at its latest simulated
     /// event. Returns the branch's name.
-    pub fn switch_branch(&mut self, index: usize) -> &str {
+    pub(crate) fn switch_branch(&mut self, index: usize) -> &str {
         self.running = false;
         let saved_commands = self.saved_commands();
         self.session.switch_branch(index);
@@ -385,7 +385,7 @@ pub(in crate::tui) fn new_branch_message(branch: &str) -> String {
 
 /// The playback bounds that a talk sets for the run on screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PlaybackBounds {
+pub(crate) struct PlaybackBounds {
     /// The time at which the talk's current step starts. When the speaker injects a fault, the run
     /// is first rewound to the last election or command, but never to before this time.
     pub from: Instant,

@@ -28,7 +28,7 @@ pub(super) struct TourProgress {
 
 impl TourProgress {
     /// Returns whether this run continues the tour of an earlier run.
-    pub const fn is_continued(&self) -> bool {
+    pub(crate) const fn is_continued(&self) -> bool {
         !self.classes_before_restart.is_empty()
     }
 }

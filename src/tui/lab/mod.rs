@@ -102,22 +102,22 @@ pub struct Lab {
     pub speed: PlaybackSpeed,
     /// Whether the detail panes (events, clients, inspector and log) are shown instead of the
     /// single-diagram overview.
-    pub shows_detail_panes: bool,
+    pub(crate) shows_detail_panes: bool,
     /// The diagram that the overview shows.
-    pub picture: Picture,
+    pub(crate) picture: Picture,
     /// The pane with the keyboard focus.
-    pub focus: Pane,
+    pub(crate) focus: Pane,
     /// Whether the focused pane is maximised.
-    pub zoomed: bool,
+    pub(crate) zoomed: bool,
     /// The selected fault target. With no selection, faults target the leader or else the first
     /// node.
     pub selection: Selection,
     /// The node hit by the last fault that the user injected without selecting a target. It remains
     /// the default target while it runs, even after a failover.
-    pub last_target: Option<Address>,
+    pub(crate) last_target: Option<Address>,
     /// Number of user commands, from the first, that are already saved. If the run has more
     /// commands than this, leaving it requires confirmation.
-    pub saved_commands: usize,
+    pub(crate) saved_commands: usize,
     /// Number of simulation steps that are already saved. In manual mode, delivering a message adds
     /// steps but no command.
     saved_steps: u64,
@@ -126,7 +126,7 @@ pub struct Lab {
     /// The selected trace record, if any.
     pub event: Option<EventId>,
     /// How far the focused pane is scrolled, in rows.
-    pub scroll: usize,
+    pub(crate) scroll: usize,
     /// The explanations (causal chains from fault to failure) that the user has requested, newest
     /// first.
     pub explanations: Vec<Chain>,
@@ -135,9 +135,9 @@ pub struct Lab {
     /// The cause analysis in progress.
     pub analysis: Option<CauseAnalysis>,
     /// The search for a fix, which starts once the cause analysis has finished.
-    pub remedy_search: Option<RemedySearch>,
+    pub(crate) remedy_search: Option<RemedySearch>,
     /// Whether the user's last action was to heal a fault. Repeating it at once heals all faults.
-    pub healed_just_now: bool,
+    pub(crate) healed_just_now: bool,
     /// A snapshot of the simulated nodes, links and messages, refreshed after each change.
     pub snapshot: WorldSnapshot,
     /// The faults so far, each with its status.
@@ -152,14 +152,14 @@ pub struct Lab {
     lineage: changed_run::Lineage,
     /// The node, client or monitor whose point of view is shown instead of the true state of the
     /// system, if any.
-    pub viewpoint: Option<Viewpoint>,
+    pub(crate) viewpoint: Option<Viewpoint>,
     /// The changes that the scenario file suggests trying in a side-by-side comparison (its
     /// what-ifs).
-    pub what_ifs: Vec<String>,
+    pub(crate) what_ifs: Vec<String>,
     /// The lesson that controls the run, if any.
     pub exercise: Option<Box<ExerciseController>>,
     /// The times between which a talk (a prepared presentation) plays this run, if one opened it.
-    pub talk_bounds: Option<PlaybackBounds>,
+    pub(crate) talk_bounds: Option<PlaybackBounds>,
     /// The state of the incident view, if the run models a real-world incident.
     pub(super) incident: IncidentMode,
     /// The first trace record that has not been written to the program's log yet.
@@ -352,7 +352,7 @@ impl Lab {
     }
 
     /// Returns whether there is work to do without user input.
-    pub fn is_busy(&self) -> bool {
+    pub(crate) fn is_busy(&self) -> bool {
         self.running
             || self.jump.is_some()
             || self.pacing.narrator.is_searching()
@@ -366,7 +366,7 @@ impl Lab {
     }
 
     /// Returns whether the comparison run is still catching up.
-    pub fn waits_for_other(&self) -> bool {
+    pub(crate) fn waits_for_other(&self) -> bool {
         self.comparison
             .as_deref()
             .is_some_and(|comparison| !comparison.has_caught_up_with(&self.session))
@@ -374,7 +374,7 @@ impl Lab {
 
     /// Advances playback and background work by `real_us` microseconds of wall-clock time. Work
     /// stops early when `out_of_time` returns `true`, so that the next frame is not late.
-    pub fn tick(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
+    pub(crate) fn tick(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
         self.search_walkthrough(out_of_time);
         self.advance_analysis(out_of_time);
         self.play(real_us, out_of_time);
@@ -385,24 +385,24 @@ impl Lab {
 
     /// Returns whether the run has reached its maximum length. The limit exists because the client
     /// history that the oracles need grows with the run.
-    pub fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         let is_long = self.session.clock() >= Instant(RUN_MAX.0);
         is_long || self.session.next_record() > EventId(RECORDS_MAX)
     }
 
     /// Returns whether the lesson has paused the run to wait for the learner.
-    pub fn is_paused_by_exercise(&self) -> bool {
+    pub(crate) fn is_paused_by_exercise(&self) -> bool {
         self.exercise.as_deref().is_some_and(|exercise| !exercise.lets_time_run())
     }
 
     /// Returns the least simulated time for which a message is on screen, so that the eye can
     /// follow it.
-    pub fn glow(&self) -> Span {
+    pub(crate) fn glow(&self) -> Span {
         if self.running { self.speed.within(CROSSING_US).min(MESSAGE_LINGER_MAX) } else { GLOW }
     }
 
     /// Returns whether the overview shows the sequence diagram.
-    pub fn shows_sequence_diagram(&self) -> bool {
+    pub(crate) fn shows_sequence_diagram(&self) -> bool {
         !self.shows_detail_panes && matches!(self.picture, Picture::SpaceTime(_))
     }
 
@@ -434,7 +434,7 @@ impl Lab {
     }
 
     /// Returns whether any fault has not been healed.
-    pub fn has_fault(&self) -> bool {
+    pub(crate) fn has_fault(&self) -> bool {
         self.faults.iter().any(|(_, status)| *status != FaultStatus::Healed)
     }
 
@@ -455,7 +455,7 @@ impl Lab {
     ///
     /// Prefers the one raised at the selected trace record, then the one that the overview shows,
     /// then the latest failure, and then the last error.
-    pub fn finding_in_question(&self) -> Option<Finding> {
+    pub(crate) fn finding_in_question(&self) -> Option<Finding> {
         if let Some(selected) = self.selected_finding() {
             return Some(selected.clone());
         }

@@ -68,30 +68,30 @@ pub(super) struct Narrator {
 }
 
 impl Narrator {
-    pub fn is_searching(&self) -> bool {
+    pub(crate) fn is_searching(&self) -> bool {
         self.search.is_some()
     }
 
-    pub fn walkthrough(&self) -> Option<&Walkthrough> {
+    pub(crate) fn walkthrough(&self) -> Option<&Walkthrough> {
         self.narration.as_ref().map(|narration| &narration.walkthrough)
     }
 
-    pub fn progress(&self) -> Option<Progress> {
+    pub(crate) fn progress(&self) -> Option<Progress> {
         self.narration.as_ref().map(|narration| narration.progress)
     }
 
-    pub fn has_verdict(&self) -> bool {
+    pub(crate) fn has_verdict(&self) -> bool {
         self.narration.as_ref().is_some_and(Narration::has_verdict)
     }
 
     /// Returns the healed fault, if the walkthrough is about a repair.
-    pub fn repaired(&self) -> Option<FaultId> {
+    pub(crate) fn repaired(&self) -> Option<FaultId> {
         let change = &self.examined.as_ref()?.change;
         change.is_repair.then_some(change.fault.id)
     }
 
     /// Returns the repair whose walkthrough is still being sought, if any.
-    pub fn pending_repair(&self) -> Option<&FaultChange> {
+    pub(crate) fn pending_repair(&self) -> Option<&FaultChange> {
         let change = &self.examined.as_ref()?.change;
         (change.is_repair && self.is_searching()).then_some(change)
     }
@@ -103,7 +103,7 @@ impl Narrator {
     }
 
     /// Shows what is due at once, because the user has moved through time.
-    pub fn jump_to(&mut self, now: Instant) {
+    pub(crate) fn jump_to(&mut self, now: Instant) {
         let Some(Narration { walkthrough, progress }) = &mut self.narration else { return };
         let past_events = walkthrough.events.partition_point(|event| event.at <= now);
         *progress = if now > walkthrough.verdict_at {
@@ -118,7 +118,7 @@ impl Narrator {
 
     /// Postpones the verdict until `at`. If the walkthrough has no events, this may also bring the
     /// verdict forward.
-    pub fn move_verdict(&mut self, at: Instant) {
+    pub(crate) fn move_verdict(&mut self, at: Instant) {
         if let Some(Narration { walkthrough, .. }) = &mut self.narration
             && (walkthrough.events.is_empty() || walkthrough.verdict_at < at)
         {
@@ -127,7 +127,7 @@ impl Narrator {
     }
 
     /// Goes to the verdict, even if some events have not had their time.
-    pub fn conclude(&mut self) {
+    pub(crate) fn conclude(&mut self) {
         if let Some(Narration { walkthrough, progress }) = &mut self.narration {
             *progress =
                 if walkthrough.events.is_empty() { Progress::Finished } else { Progress::Verdict };
@@ -135,7 +135,7 @@ impl Narrator {
     }
 
     /// Goes on to the next stage if its time has come. Returns whether that brings a new sentence.
-    pub fn advance(&mut self, now: Instant, real_us: u64) -> bool {
+    pub(crate) fn advance(&mut self, now: Instant, real_us: u64) -> bool {
         self.shown_us += real_us;
         let Some(narration) = &mut self.narration else { return false };
         let Some(progress) = next_progress(narration, now, self.shown_us) else { return false };
@@ -229,7 +229,7 @@ impl Lab {
             _ => history.injected,
         };
 
-        let mut end = horizon(&change, &self.session);
+        let mut end = horizon(change, &self.session);
         // Do not look beyond a recording that ends before the fault does. If a node restarts only
         // after the recording, for example, show just its crash.
         if let Some(recording_end) = self.limits.end

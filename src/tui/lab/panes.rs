@@ -10,7 +10,7 @@ use crate::tui::views::view_inputs::{Pane, Selection};
 impl Lab {
     /// Returns what the views highlight: the selected trace record if a pane that lists events has
     /// the focus, and otherwise the selected node or link.
-    pub fn shown_target(&self) -> Selection {
+    pub(crate) fn shown_target(&self) -> Selection {
         match (self.focus, self.event) {
             (Pane::Events | Pane::Chain | Pane::Timeline, Some(id)) => Selection::Record(id),
             _ => self.selection,
@@ -37,7 +37,7 @@ impl Lab {
 
     /// Scrolls the focused pane, down if `rows` is positive. The events pane counts its offset from
     /// the newest row, so the sign is reversed there.
-    pub fn scroll_by(&mut self, rows: isize) {
+    pub(crate) fn scroll_by(&mut self, rows: isize) {
         if self.focus == Pane::Events {
             // Deselect the event, because the events pane would otherwise scroll back to keep it in
             // view.

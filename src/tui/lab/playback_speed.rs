@@ -100,7 +100,7 @@ impl Default for PlaybackSpeed {
 impl PlaybackSpeed {
     /// Returns the default speed for a protocol. Gossip, failure detectors and service graphs act
     /// over seconds rather than milliseconds, so they play in real time.
-    pub fn fitting(scenario: &Scenario) -> PlaybackSpeed {
+    pub(crate) fn fitting(scenario: &Scenario) -> PlaybackSpeed {
         let is_slow = scenario.protocol.facts().acts_over_seconds || scenario.services().is_some();
         PlaybackSpeed::automatic(if is_slow { REAL_TIME } else { DEFAULT_SPEED })
     }
@@ -122,7 +122,7 @@ impl PlaybackSpeed {
     /// `AUDIENCE_WAIT_US`, the longest that a talk's audience should wait. Also limits the total
     /// time in slow motion, because playback slows down during elections and an election may never
     /// end.
-    pub fn take_at_most(&mut self, span: Span) {
+    pub(crate) fn take_at_most(&mut self, span: Span) {
         self.slow_motion_left_us = Some(SLOW_MOTION_US);
         let is_fast_enough =
             |ratio: &Ratio| span.0 * ratio.real / ratio.simulated <= AUDIENCE_WAIT_US;
@@ -148,7 +148,7 @@ impl PlaybackSpeed {
     }
 
     /// Applies the recommended speed, unless the user set the speed.
-    pub fn follow(&mut self, recommended: RecommendedSpeed) {
+    pub(crate) fn follow(&mut self, recommended: RecommendedSpeed) {
         let Some(base) = self.auto_base else { return };
         let is_slow_motion_used_up = self.slow_motion_left_us == Some(0);
         self.recommended =
@@ -233,19 +233,19 @@ impl PlaybackSpeed {
     }
 
     /// Returns whether the speed is fixed rather than automatic.
-    pub const fn is_fixed(&self) -> bool {
+    pub(crate) const fn is_fixed(&self) -> bool {
         self.auto_base.is_none()
     }
 
     /// Chooses the next faster speed; returns whether there is one.
-    pub fn faster(&mut self) -> bool {
+    pub(crate) fn faster(&mut self) -> bool {
         let has_faster = self.chosen + 1 < SPEEDS.len();
         self.choose(if has_faster { self.chosen + 1 } else { self.chosen });
         has_faster
     }
 
     /// Chooses the next slower speed; returns whether there is one.
-    pub fn slower(&mut self) -> bool {
+    pub(crate) fn slower(&mut self) -> bool {
         let has_slower = self.chosen > 0;
         self.choose(self.chosen.saturating_sub(1));
         has_slower
@@ -257,7 +257,7 @@ impl PlaybackSpeed {
     }
 
     /// Returns the virtual time to simulate for a tick of `real_us` wall-clock microseconds.
-    pub fn due(&mut self, real_us: u64) -> Span {
+    pub(crate) fn due(&mut self, real_us: u64) -> Span {
         if matches!(self.recommended, RecommendedSpeed::Slow(_))
             && let Some(left_us) = &mut self.slow_motion_left_us
         {
@@ -271,14 +271,14 @@ impl PlaybackSpeed {
     }
 
     /// Converts wall-clock microseconds to virtual time at the current speed.
-    pub fn within(&self, real_us: u64) -> Span {
+    pub(crate) fn within(&self, real_us: u64) -> Span {
         let ratio = SPEEDS[self.chosen];
         Span(real_us * ratio.simulated / ratio.real)
     }
 
     /// Updates the measured playback speed: `made` is the virtual time simulated in `real_us`
     /// wall-clock microseconds, and `behind` is whether that fell short of the chosen speed.
-    pub fn made(&mut self, made: Span, real_us: u64, behind: bool) {
+    pub(crate) fn made(&mut self, made: Span, real_us: u64, behind: bool) {
         let sample = made.0.saturating_mul(1_000) / real_us.clamp(1, TICK_MAX_US);
         // Use a moving average with weight 1/4, so that the displayed number is steady enough to
         // read.
@@ -291,7 +291,7 @@ impl PlaybackSpeed {
     }
 
     /// Formats the speed: `1/10 of real time`, `full speed, 212 times real time`.
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let shows_measured = self.behind && self.measured > 0 && !self.is_in_shot;
         if shows_measured {
             return self.measured_words();

@@ -106,7 +106,11 @@ impl<'a> Sentence<'a> {
 impl Questions {
     /// Lists the pages. `subject` is the fault and the finding that the lab is showing. A finding
     /// that the user has `selected` comes before the subject's.
-    pub fn about(run: &Assessment<'_>, subject: &Subject, selected: Option<&Finding>) -> Questions {
+    pub(crate) fn about(
+        run: &Assessment<'_>,
+        subject: &Subject,
+        selected: Option<&Finding>,
+    ) -> Questions {
         let episodes = episodes(run.session);
         let first_finding = selected
             .cloned()
@@ -166,18 +170,18 @@ impl Questions {
         self.causes.truncate(CAUSES_MAX);
     }
 
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         usize::from(self.recap.is_some()) + self.causes.len()
     }
 
     /// Returns the recap if it is the open page.
-    pub fn open_recap(&self) -> Option<&Recap> {
+    pub(crate) fn open_recap(&self) -> Option<&Recap> {
         if self.page == RECAP_PAGE { self.recap.as_ref() } else { None }
     }
 
     /// Returns the finding whose causes the open page needs. For the recap, it is the failure that
     /// the recap states.
-    pub fn open_question(&self) -> Option<&Question> {
+    pub(crate) fn open_question(&self) -> Option<&Question> {
         let Some(recap) = self.open_recap() else {
             let recap_pages = usize::from(self.recap.is_some());
             return self.causes.get(self.page - recap_pages);

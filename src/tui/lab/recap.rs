@@ -66,7 +66,7 @@ impl Recap {
     /// Builds the page for `subject`, the walkthrough and the finding that the lab is showing.
     /// `containment` is the mechanism that stopped the fault, if one did. Returns `None` if there
     /// is no walkthrough.
-    pub fn of(
+    pub(crate) fn of(
         run: &Assessment<'_>,
         subject: &Subject,
         containment: Option<&Containment>,
@@ -174,19 +174,19 @@ impl Recap {
     }
 
     /// Returns whether the page states a finding, so that the result of its reruns belongs there.
-    pub fn states(&self, finding: &Finding) -> bool {
+    pub(crate) fn states(&self, finding: &Finding) -> bool {
         self.property == Some(finding.property)
             || (self.has_outage && Harm::of(finding).is_some_and(Harm::is_outage))
     }
 
     /// Returns the index of the entry that is selected at first: the first with a picture, or else
     /// the fault.
-    pub fn start(&self) -> usize {
+    pub(crate) fn start(&self) -> usize {
         self.entries.iter().position(|entry| entry.illustration.is_some()).unwrap_or(0)
     }
 
     /// Returns the index of the last error or failure up to `at` that has a picture of its own.
-    pub fn last_picture(&self, at: Instant) -> Option<usize> {
+    pub(crate) fn last_picture(&self, at: Instant) -> Option<usize> {
         self.entries.iter().rposition(|entry| {
             matches!(entry.link, Link::Error | Link::Failure)
                 && entry.illustration.is_some()

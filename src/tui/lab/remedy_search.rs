@@ -16,7 +16,7 @@ use super::explained::Jump;
 
 /// A search for a fix to a failure: a series of reruns with one change each, and their results.
 #[derive(Debug)]
-pub struct RemedySearch {
+pub(crate) struct RemedySearch {
     /// The failure for which a fix is sought.
     pub finding: Finding,
     /// Descriptions of latent weaknesses that existed before the fault was injected. Filled in once
@@ -49,7 +49,7 @@ pub(crate) const NO_FIX: &str = "No fix was found: no setting that was tried hel
 impl RemedySearch {
     /// Starts searching for a fix to the failure that `chain` explains. Returns `None` if `chain`
     /// is about a tolerated error, or identifies no fault.
-    pub fn begin(session: &Session, chain: &Chain) -> Option<RemedySearch> {
+    pub(crate) fn begin(session: &Session, chain: &Chain) -> Option<RemedySearch> {
         if chain.finding.grade == Severity::Deviation || chain.faults.is_empty() {
             return None;
         }
@@ -68,12 +68,12 @@ impl RemedySearch {
     }
 
     /// Returns the progress of the reruns that test candidate fixes.
-    pub fn progress(&self) -> Progress {
+    pub(crate) fn progress(&self) -> Progress {
         self.fix_candidates.progress()
     }
 
     /// Returns whether all candidate fixes have been tested.
-    pub fn has_tested_all_fixes(&self) -> bool {
+    pub(crate) fn has_tested_all_fixes(&self) -> bool {
         self.progress().is_complete()
     }
 
@@ -95,17 +95,17 @@ impl RemedySearch {
 
     /// Returns whether all candidate fixes have been tested, and the estimate of the failure's
     /// probability is complete or paused.
-    pub fn is_done(&self) -> bool {
+    pub(crate) fn is_done(&self) -> bool {
         self.has_tested_all_fixes() && (self.failure_probability.is_some() || self.paused)
     }
 
     /// Pauses or resumes the reruns that estimate the failure's probability over time.
-    pub fn pause(&mut self, paused: bool) {
+    pub(crate) fn pause(&mut self, paused: bool) {
         self.paused = paused;
     }
 
     /// Simulates about `events_max` more events. Returns whether the search is complete.
-    pub fn work(&mut self, session: &Session, chains: &[Chain], events_max: u64) -> bool {
+    pub(crate) fn work(&mut self, session: &Session, chains: &[Chain], events_max: u64) -> bool {
         if !self.has_tested_all_fixes() {
             let progress = self.fix_candidates.work(events_max);
             if !progress.is_complete() {

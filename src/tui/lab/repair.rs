@@ -40,7 +40,7 @@ impl TimedRepair {
 
 impl Repairs {
     /// Finds the repairs in the scenario of a saved run.
-    pub fn of(incident: &'static Incident, scenario: &Scenario) -> Option<Repairs> {
+    pub(crate) fn of(incident: &'static Incident, scenario: &Scenario) -> Option<Repairs> {
         let RepairHistory { what_ifs, repairs } = incident.repairs_in(scenario)?;
         let made = repairs.into_iter().map(|(repair, at)| TimedRepair { repair, at }).collect();
         let other_changes = (!what_ifs.is_empty()).then(|| incident.what_if_titles(&what_ifs));
@@ -48,7 +48,7 @@ impl Repairs {
     }
 
     /// Returns the same repairs, for a run with these other changes.
-    pub fn with_changes(&self, other_changes: Option<String>) -> Repairs {
+    pub(crate) fn with_changes(&self, other_changes: Option<String>) -> Repairs {
         Repairs { made: self.made.clone(), other_changes, past: None }
     }
 
@@ -59,7 +59,7 @@ impl Repairs {
     }
 
     /// Returns the last sample before the latest repair.
-    pub fn sample(&self) -> usize {
+    pub(crate) fn sample(&self) -> usize {
         self.made.iter().map(|made| sample_at(made.at)).max().unwrap_or(0)
     }
 
@@ -68,7 +68,7 @@ impl Repairs {
     }
 
     /// Names the repairs, and the run's other changes, in a few words.
-    pub fn title(&self, incident: &Incident) -> String {
+    pub(crate) fn title(&self, incident: &Incident) -> String {
         let time = incident.clock.label_at(self.sample());
         match (&self.other_changes, self.made.len()) {
             (Some(other), _) => format!("{other}, repaired at {time}"),
@@ -77,12 +77,12 @@ impl Repairs {
         }
     }
 
-    pub fn opening(&self, incident: &Incident) -> String {
+    pub(crate) fn opening(&self, incident: &Incident) -> String {
         format!("You are about to {}. The map does not show that yet.", self.list(incident))
     }
 
     /// Compares the whole run with the baseline, and says what to bear in mind.
-    pub fn result(&self, run: &IncidentRun) -> String {
+    pub(crate) fn result(&self, run: &IncidentRun) -> String {
         let incident = run.incident;
         let Some(TimedRepair { repair, .. }) = self.made.last() else { return String::new() };
         let Some(figure) = incident.figures.get(&repair.figure) else { return String::new() };

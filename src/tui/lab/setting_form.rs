@@ -30,7 +30,7 @@ pub(crate) struct Entry<'a> {
 
 impl<'a> Entry<'a> {
     /// Returns `None` if the text is an ordinary search.
-    pub fn read(text: &'a str) -> Option<Entry<'a>> {
+    pub(crate) fn read(text: &'a str) -> Option<Entry<'a>> {
         let text = text.trim_start();
         let all = match text.strip_prefix("set ").or(text.strip_prefix("--set ")) {
             Some(after_prefix) => after_prefix,
@@ -47,16 +47,16 @@ impl<'a> Entry<'a> {
         Some(Entry { all, earlier: &all[..name_start], name: name.trim(), value })
     }
 
-    pub fn is_too_long(&self) -> bool {
+    pub(crate) fn is_too_long(&self) -> bool {
         self.all.chars().count() > ENTRY_MAX
     }
 
-    pub fn has_value(&self) -> bool {
+    pub(crate) fn has_value(&self) -> bool {
         self.value.is_some_and(|value| !value.is_empty())
     }
 
     /// Returns the text with `name` in place of the last name, ready for its value.
-    pub fn completed(&self, name: &str) -> String {
+    pub(crate) fn completed(&self, name: &str) -> String {
         format!("{}{name}=", self.earlier)
     }
 }
@@ -72,16 +72,16 @@ pub(crate) struct SettingForm {
 }
 
 impl SettingForm {
-    pub fn of(session: &Session, is_incident: bool) -> SettingForm {
+    pub(crate) fn of(session: &Session, is_incident: bool) -> SettingForm {
         SettingForm { settings: Settings::of(session), present: None, problem: None, is_incident }
     }
 
-    pub const fn is_valid(&self) -> bool {
+    pub(crate) const fn is_valid(&self) -> bool {
         self.problem.is_none()
     }
 
     /// Lists the settings whose names have all the words of `query`, the closest first.
-    pub fn matches(&self, query: &str) -> Vec<&Setting> {
+    pub(crate) fn matches(&self, query: &str) -> Vec<&Setting> {
         let matching =
             self.settings.all.iter().filter(|setting| contains_words(&setting.name, query));
         let (by_prefix, others): (Vec<_>, Vec<_>) =
@@ -90,7 +90,7 @@ impl SettingForm {
     }
 
     /// Checks the entry after a key. Returns the settings that its last name could still become.
-    pub fn update(&mut self, entry: &Entry<'_>) -> Vec<&Setting> {
+    pub(crate) fn update(&mut self, entry: &Entry<'_>) -> Vec<&Setting> {
         self.present = if entry.value.is_some() { self.settings.find(entry.name) } else { None };
         self.problem = None;
 

@@ -16,7 +16,7 @@ use crate::tui::widgets::theme::StyleRole;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StatusLine {
     /// The text style.
-    pub style: StyleRole,
+    pub(crate) style: StyleRole,
     pub text: String,
 }
 
@@ -33,7 +33,7 @@ impl StatusLine {
 }
 
 /// Describes the latest significant event up to the current position.
-pub fn newest(lab: &Lab) -> StatusLine {
+pub(crate) fn newest(lab: &Lab) -> StatusLine {
     let Some(milestone) = newest_milestone(lab) else {
         let description = match lab.session.custom_protocol() {
             Some(custom) => custom.description(),

@@ -74,12 +74,12 @@ pub(super) struct Wait {
 
 impl Wait {
     /// Returns whether a change is being watched, and has been for less than `real_us`.
-    pub fn is_shorter_than(self, real_us: u64) -> bool {
+    pub(crate) fn is_shorter_than(self, real_us: u64) -> bool {
         self.change.is_some() && self.played_us < real_us
     }
 
     /// Returns a wait that ignores all faults and repairs before the record `next`.
-    pub fn starting_at(next: EventId) -> Wait {
+    pub(crate) fn starting_at(next: EventId) -> Wait {
         Wait { first_unchecked: next, ..Wait::default() }
     }
 }

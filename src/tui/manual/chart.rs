@@ -45,7 +45,7 @@ pub(super) struct Messages {
 }
 
 impl Messages {
-    pub fn read(lab: &Lab) -> Messages {
+    pub(crate) fn read(lab: &Lab) -> Messages {
         let exchanges = exchanges::read(lab.session());
         let finished_count = exchanges.len() - lab.session().waiting().len();
         let selected = super::selected_index(lab).map(|index| finished_count + index);
@@ -54,7 +54,7 @@ impl Messages {
     }
 
     /// Returns the width that the lifelines take, if those of nodes are `pitch` columns apart.
-    pub fn width(&self, pitch: u16) -> u16 {
+    pub(crate) fn width(&self, pitch: u16) -> u16 {
         let shown = &self.members[..self.members.len().min(LIFELINES_MAX)];
         let node_count = shown.iter().filter(|member| member.is_node()).count() as u16;
         let client_count = shown.len() as u16 - node_count;
@@ -70,7 +70,7 @@ impl Messages {
 
     /// Draws the lifelines that fit into `area`, scrolled to the selected message, and records what
     /// can be clicked.
-    pub fn draw(
+    pub(crate) fn draw(
         &self,
         lab: &Lab,
         scroll_keys: ScrollKeys,

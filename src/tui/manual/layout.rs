@@ -62,7 +62,7 @@ struct StateNeeds<'a> {
 
 impl Body {
     /// `picture_width` returns the width that the picture needs for a distance between lifelines.
-    pub fn arrange(
+    pub(crate) fn arrange(
         state: Option<&Diagram>,
         node_count: usize,
         picture_width: impl Fn(u16) -> u16,

@@ -75,7 +75,7 @@ pub(crate) fn saved_history(options: &StartupOptions) -> (History, Option<String
 }
 
 impl OnCall {
-    pub fn new(number: CaseNumber, history: History) -> OnCall {
+    pub(crate) fn new(number: CaseNumber, history: History) -> OnCall {
         OnCall {
             number,
             name: format!("on-call case {number}"),
@@ -89,7 +89,7 @@ impl OnCall {
         }
     }
 
-    pub fn for_exam(number: CaseNumber) -> OnCall {
+    pub(crate) fn for_exam(number: CaseNumber) -> OnCall {
         OnCall {
             purpose: Purpose::Exam,
             name: "the exam's on-call case".to_owned(),
@@ -97,7 +97,7 @@ impl OnCall {
         }
     }
 
-    pub fn guided(number: CaseNumber) -> OnCall {
+    pub(crate) fn guided(number: CaseNumber) -> OnCall {
         OnCall {
             purpose: Purpose::Guided,
             name: "the guided on-call case".to_owned(),
@@ -114,7 +114,7 @@ impl OnCall {
     /// Begins the case `number`, or else a new one at `level` or at the learner's own. The results
     /// of an `earlier` case guide that choice even if saving them has failed. Also returns a
     /// message for the user if the saved results are damaged.
-    pub fn deal(
+    pub(crate) fn deal(
         number: Option<CaseNumber>,
         level: Option<Level>,
         earlier: Option<&OnCall>,

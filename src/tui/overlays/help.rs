@@ -71,7 +71,7 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    pub fn of(context: &Context<'_>) -> Layout {
+    pub(crate) fn of(context: &Context<'_>) -> Layout {
         let sections = screen_keys::of(context);
         let (screen_width, _) = context.size;
         let width = screen_width.min(WIDTH_MAX).saturating_sub(BORDER_COLUMNS);
@@ -86,13 +86,13 @@ impl Layout {
         }
     }
 
-    pub fn is_current(&self, context: &Context<'_>) -> bool {
+    pub(crate) fn is_current(&self, context: &Context<'_>) -> bool {
         self.size == context.size
             && self.status_line.as_ref() == context.lab.map(|lab| &lab.status_line.text)
     }
 
     /// Returns the maximum scroll offset, in rows.
-    pub fn max_scroll(&self) -> usize {
+    pub(crate) fn max_scroll(&self) -> usize {
         self.rows.len().saturating_sub(page_height(self.size))
     }
 }

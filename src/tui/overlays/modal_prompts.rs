@@ -59,7 +59,7 @@ impl PromptPurpose {
     pub(crate) const VOTE_COUNTS: PromptPurpose = PromptPurpose::VoteCounts;
 
     /// Returns the prompt text.
-    pub const fn question(self) -> &'static str {
+    pub(crate) const fn question(self) -> &'static str {
         match self {
             PromptPurpose::Time => "Go to which simulated time? For example: 12.5s",
             PromptPurpose::Seed => "Restart with which seed? Enter a whole number.",
@@ -79,12 +79,12 @@ pub(crate) struct PromptList {
 
 impl Prompt {
     /// Creates an empty text prompt.
-    pub fn text(ask: PromptPurpose) -> Prompt {
+    pub(crate) fn text(ask: PromptPurpose) -> Prompt {
         Prompt::Text { purpose: ask, input: Input::default(), error: None }
     }
 
     /// Creates a prompt that lists the session's branches.
-    pub fn branches(session: &Session) -> Prompt {
+    pub(crate) fn branches(session: &Session) -> Prompt {
         let mut items = Vec::new();
         for (name, fork, end) in session.branches() {
             items.push(match fork {

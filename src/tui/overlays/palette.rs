@@ -36,7 +36,7 @@ pub(crate) const NO_MATCH: &str = "No matches.";
 
 /// What choosing an entry of the palette does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Choice {
+pub(crate) enum Choice {
     Command(Command),
     /// Asks for a value of the setting that the entry names.
     Setting,
@@ -46,7 +46,7 @@ pub enum Choice {
 
 /// An entry in the palette.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Item {
+pub(crate) struct Item {
     pub choice: Choice,
     /// The entry's display name. A scenario's name is prefixed with its protocol, unless it already
     /// starts with the protocol.
@@ -67,11 +67,11 @@ impl AsRef<str> for Item {
 #[derive(Debug)]
 pub struct Palette {
     /// The search query typed so far.
-    pub input: Input,
+    pub(crate) input: Input,
     /// The matching items, best first.
-    pub found: Vec<Item>,
+    pub(crate) found: Vec<Item>,
     /// Index of the selected item.
-    pub selected: usize,
+    pub(crate) selected: usize,
 }
 
 impl Palette {

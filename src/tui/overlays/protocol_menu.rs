@@ -42,7 +42,7 @@ pub(crate) struct ProtocolMenu {
 }
 
 impl ProtocolMenu {
-    pub fn new(lab: Option<&Lab>) -> ProtocolMenu {
+    pub(crate) fn new(lab: Option<&Lab>) -> ProtocolMenu {
         let current = lab.map(|lab| lab.session().scenario().protocol.entry().name);
         let selected = builtin::clusters().position(|entry| Some(entry.name) == current);
         let items = builtin::clusters().map(|entry| protocol_row(entry.name, entry.display_name));

@@ -19,12 +19,12 @@ struct Recalled {
 }
 
 impl SettingHistory {
-    pub const fn is_empty(&self) -> bool {
+    pub(crate) const fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
     /// Adds an entry as the newest. Removes an earlier copy of it, or the oldest entry if full.
-    pub fn add(&mut self, text: &str) {
+    pub(crate) fn add(&mut self, text: &str) {
         let text = text.trim();
         self.entries.retain(|entry| entry != text);
         if self.entries.len() == ENTRIES_MAX {
@@ -35,12 +35,12 @@ impl SettingHistory {
 
     /// Stops recalling, so that `earlier` starts again from the newest entry. Call this when the
     /// user types something.
-    pub fn leave(&mut self) {
+    pub(crate) fn leave(&mut self) {
         self.recalled = None;
     }
 
     /// Goes to the previous entry that begins with the typed text, and returns it.
-    pub fn earlier(&mut self, text: &str) -> Option<String> {
+    pub(crate) fn earlier(&mut self, text: &str) -> Option<String> {
         let (end, typed) = match &self.recalled {
             Some(recalled) => (recalled.index, recalled.typed.clone()),
             None => (self.entries.len(), text.to_owned()),
@@ -51,7 +51,7 @@ impl SettingHistory {
     }
 
     /// Goes to the next such entry, or back to the typed text, and returns it.
-    pub fn later(&mut self) -> Option<String> {
+    pub(crate) fn later(&mut self) -> Option<String> {
         let Recalled { index: current, typed } = self.recalled.take()?;
         let mut newer = self.entries.iter().enumerate().skip(current + 1);
         let Some((index, entry)) = newer.find(|(_, entry)| begins_with(entry, &typed)) else {

@@ -39,7 +39,7 @@ pub static VIEWS: [&dyn View; 7] = [
 
 /// The pane that shows the cluster.
 #[derive(Debug)]
-pub struct Grid;
+pub(crate) struct Grid;
 
 impl View for Grid {
     fn pane(&self) -> Pane {
@@ -142,7 +142,7 @@ fn detection_note(summary: &RunSummary<'_>) -> Option<String> {
 }
 
 /// Returns the view of a pane.
-pub fn view(pane: Pane) -> &'static dyn View {
+pub(crate) fn view(pane: Pane) -> &'static dyn View {
     let found = VIEWS.iter().find(|view| view.pane() == pane);
     *found.expect("a test looks for the view of each pane")
 }
@@ -168,7 +168,7 @@ pub(crate) struct Details<'a> {
 }
 
 impl Details<'_> {
-    pub fn draw(
+    pub(crate) fn draw(
         &self,
         options: &ViewOptions<'_>,
         area: Rect,

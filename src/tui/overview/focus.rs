@@ -61,18 +61,18 @@ pub(crate) enum Progress {
 }
 
 impl Narration {
-    pub const fn has_verdict(&self) -> bool {
+    pub(crate) const fn has_verdict(&self) -> bool {
         matches!(self.progress, Progress::Verdict | Progress::Finished)
     }
 
     /// Returns whether the picture shows the walkthrough, and not one of the usual topics.
-    pub const fn controls_picture(&self) -> bool {
+    pub(crate) const fn controls_picture(&self) -> bool {
         matches!(self.progress, Progress::StepsShown(_) | Progress::Verdict)
     }
 
     /// Lists the consecutive violations at the end of the steps shown so far. For the steps
     /// "violation A, election, violation B, violation C", these are B and C.
-    pub fn trailing_violations(&self) -> Vec<&Finding> {
+    pub(crate) fn trailing_violations(&self) -> Vec<&Finding> {
         let steps = match self.progress {
             Progress::StepsShown(count) => &self.walkthrough.events[..count],
             Progress::Verdict => &self.walkthrough.events[..],
@@ -91,7 +91,7 @@ impl Narration {
 
 impl Focus {
     /// Returns the latest report that the headline has reached.
-    pub fn report(&self) -> Option<&Report> {
+    pub(crate) fn report(&self) -> Option<&Report> {
         let index = self.reports_shown.checked_sub(1)?;
         self.shot.as_ref()?.reports.get(index)
     }

@@ -35,7 +35,7 @@ pub(super) struct Heading {
 }
 
 impl Heading {
-    pub fn of(summary: &RunSummary<'_>) -> Heading {
+    pub(crate) fn of(summary: &RunSummary<'_>) -> Heading {
         let extra_text = ExtraText {
             topic: topic::sentence(summary).unwrap_or_default(),
             earlier_steps: walkthrough::earlier_steps(summary),
@@ -45,7 +45,7 @@ impl Heading {
     }
 
     /// Draws at the top of the screen, and returns the rows that are left.
-    pub fn draw(
+    pub(crate) fn draw(
         &self,
         summary: &RunSummary<'_>,
         options: &ViewOptions<'_>,

@@ -60,13 +60,13 @@ use crate::tui::widgets::theme::Theme;
 
 /// Minimum size of the overview, as (columns, rows). Smaller terminals show the multi-pane layout
 /// instead.
-pub const LEAST: (u16, u16) = (78, 22);
+pub(crate) const LEAST: (u16, u16) = (78, 22);
 /// Minimum screen height at which even a compact lane chart gets a spare row.
 const SPACED_MIN_HEIGHT: u16 = 32;
 
 /// The diagram that the overview shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Picture {
+pub(crate) enum Picture {
     /// The current state of the cluster.
     #[default]
     Cluster,
@@ -81,20 +81,20 @@ pub enum Picture {
 #[derive(Clone, Debug)]
 pub struct Controls<'a> {
     /// The key bindings, used to show the right key in each on-screen hint.
-    pub keymap: &'a Keymap,
+    pub(crate) keymap: &'a Keymap,
     /// The target of the next fault that the user injects.
-    pub target: Target,
+    pub(crate) target: Target,
     /// The diagram to draw in the main area of the overview.
-    pub picture: Picture,
+    pub(crate) picture: Picture,
     /// A status message for the user, shown in the footer in place of the suggested next action.
-    pub message: Option<String>,
+    pub(crate) message: Option<String>,
     /// Key hints for the footer, as (key, label), for the actions that are currently available.
-    pub keys: Vec<(String, String)>,
+    pub(crate) keys: Vec<(String, String)>,
     /// Playback status: `paused`, or the speed and the reason for it.
-    pub time: String,
+    pub(crate) time: String,
     /// The current slide's caption during a talk. If set, the footer omits the suggested next
     /// action.
-    pub card: Option<Card>,
+    pub(crate) card: Option<Card>,
 }
 
 impl Controls<'_> {
@@ -134,7 +134,7 @@ impl Controls<'_> {
 }
 
 /// Returns whether an area is large enough for the overview.
-pub const fn fits(area: Rect) -> bool {
+pub(crate) const fn fits(area: Rect) -> bool {
     is_at_least(area, LEAST)
 }
 

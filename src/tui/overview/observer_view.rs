@@ -37,7 +37,7 @@ const SILENCE_THRESHOLD: Span = Span::millis(150);
 
 /// A set of observers that pool their knowledge, with a caption for the view.
 #[derive(Clone, Debug)]
-pub struct ObserverGroup {
+pub(crate) struct ObserverGroup {
     /// The nodes, clients or monitors whose combined knowledge is shown.
     pub members: Vec<Address>,
     /// A caption shared by the runs being compared, which describes what the observers see.
@@ -46,7 +46,7 @@ pub struct ObserverGroup {
 
 /// Draws the run over the whole area, showing only what `observer` (a node, client or monitor) can
 /// observe.
-pub fn whole(
+pub(crate) fn whole(
     run: RunView<'_>,
     observer: Address,
     options: &ViewOptions<'_>,
@@ -64,7 +64,7 @@ pub fn whole(
 }
 
 /// Draws runs side by side, showing for each only what the given observers know.
-pub fn side_by_side(
+pub(crate) fn side_by_side(
     lanes: &[Lane<'_>],
     observers: &ObserverGroup,
     options: &ViewOptions<'_>,
@@ -181,7 +181,7 @@ pub(super) struct Observations<'a> {
 }
 
 impl<'a> Observations<'a> {
-    pub fn new(run: &'a RunView<'a>, members: &'a [Address]) -> Observations<'a> {
+    pub(crate) fn new(run: &'a RunView<'a>, members: &'a [Address]) -> Observations<'a> {
         let health_reports = match members {
             [monitor @ Address::Monitor(_)] => received_messages::reports(run.session, *monitor),
             _ => BTreeMap::new(),
@@ -192,7 +192,7 @@ impl<'a> Observations<'a> {
 
     /// Says what the observers know about a node, from the best source that they have: its own
     /// state if it is one of them, or else a health report, or else its latest message.
-    pub fn describe(&self, node: &NodeSnapshot) -> Wordings {
+    pub(crate) fn describe(&self, node: &NodeSnapshot) -> Wordings {
         let now = self.run.snapshot.now;
         if self.members.contains(&node.address) {
             describe_observer(self.run, node)
@@ -207,7 +207,7 @@ impl<'a> Observations<'a> {
 
     /// Lists the status of each observer that is a client or a monitor. A monitor that is the only
     /// observer is left out, because its reports already appear beside each node.
-    pub fn client_statuses(&self) -> Vec<ClientStatus> {
+    pub(crate) fn client_statuses(&self) -> Vec<ClientStatus> {
         if let [Address::Monitor(_)] = self.members {
             return Vec::new();
         }

@@ -62,7 +62,7 @@ const SUMMARY_ROWS: u16 = 3;
 
 /// One of the runs being compared.
 #[derive(Debug)]
-pub struct Lane<'a> {
+pub(crate) struct Lane<'a> {
     /// The label of the run.
     pub name: &'a str,
     /// The current state of the run.
@@ -71,7 +71,7 @@ pub struct Lane<'a> {
 
 /// Returns a caption that says when and how `run` diverges from the comparison run, or that they
 /// are identical so far.
-pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
+pub(crate) fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
     let session = run.session;
     let now = session.clock();
     let other_now = comparison.session.clock();
@@ -362,7 +362,7 @@ fn draw_compact(
 }
 
 /// Draws a single run: its headline, explanation and, if there is room, its diagram.
-pub fn alone(
+pub(crate) fn alone(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,
     picture: Picture,

@@ -12,11 +12,11 @@ pub(super) struct Wordings {
 }
 
 impl Wordings {
-    pub const fn new(style: StyleRole, texts: Vec<String>) -> Wordings {
+    pub(crate) const fn new(style: StyleRole, texts: Vec<String>) -> Wordings {
         Wordings { style, texts }
     }
 
-    pub fn draw(self, canvas: &mut Canvas<'_>, position: (u16, u16)) {
+    pub(crate) fn draw(self, canvas: &mut Canvas<'_>, position: (u16, u16)) {
         put_fitting(canvas, position, self.texts, self.style);
     }
 }

@@ -62,7 +62,7 @@ impl Choice {
 }
 
 impl Choices {
-    pub fn new(choices: &[Choice], width: u16) -> Choices {
+    pub(crate) fn new(choices: &[Choice], width: u16) -> Choices {
         // The last choice needs no gap after it.
         let total_width: usize = choices.iter().map(Choice::padded_width).sum();
         let fit_in_one_row = total_width <= usize::from(width) + GAP;
@@ -117,7 +117,7 @@ impl Choices {
     }
 
     /// Lists the screen area and the index of each choice, for clicks, if the rows start at `area`.
-    pub fn places(&self, area: Rect) -> impl Iterator<Item = (Rect, usize)> {
+    pub(crate) fn places(&self, area: Rect) -> impl Iterator<Item = (Rect, usize)> {
         self.places.iter().enumerate().map(move |(index, place)| {
             (Rect { x: area.x + place.x, y: area.y + place.y, ..*place }, index)
         })

@@ -93,7 +93,7 @@ pub(crate) struct ExamResult {
 
 impl ExamResult {
     /// Returns the result of the latest finished attempt, if there is one.
-    pub fn of(saved: &LessonProgress, options: &StartupOptions) -> Option<ExamResult> {
+    pub(crate) fn of(saved: &LessonProgress, options: &StartupOptions) -> Option<ExamResult> {
         let exam = MarkedExam::latest(built_in(EXAM)?, saved)?;
         let lessons = LESSONS[..LESSON_COUNT].iter();
         let resume_point = &saved.resume_point;

@@ -47,16 +47,16 @@ pub(super) enum MissedCase {
 }
 
 impl MissedCase {
-    pub fn new(number: CaseNumber, diagnosis: Class) -> MissedCase {
+    pub(crate) fn new(number: CaseNumber, diagnosis: Class) -> MissedCase {
         MissedCase::Simulating { dealer: Box::new(Dealer::new(number)), diagnosis }
     }
 
-    pub const fn is_simulating(&self) -> bool {
+    pub(crate) const fn is_simulating(&self) -> bool {
         matches!(self, MissedCase::Simulating { .. })
     }
 
     /// Simulates the case until it is ready or the next frame is due.
-    pub fn work(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+    pub(crate) fn work(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         while let MissedCase::Simulating { dealer, diagnosis } = self {
             if let Some(case) = dealer.step() {
                 *self = MissedCase::ready(case, *diagnosis);
@@ -90,7 +90,7 @@ impl MissedCase {
     }
 
     /// Draws the dashboard, and the explanation below it.
-    pub fn draw(&self, context: &Context<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    pub(crate) fn draw(&self, context: &Context<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         let width = page::text_width(area).into();
         let notice = page::notice_rows(context.toast, area.width);
         let area = page::draw_last_rows(&notice, area, canvas);
@@ -124,7 +124,7 @@ impl MissedCase {
     }
 
     /// Returns the page as plain text, for a screen reader.
-    pub fn aloud(&self) -> String {
+    pub(crate) fn aloud(&self) -> String {
         match self {
             MissedCase::Simulating { .. } => "Simulating the case again.".to_owned(),
             MissedCase::Ready { mistake, truth, .. } => format!("{mistake} {truth}"),

@@ -23,7 +23,7 @@ pub(super) struct MissedDecision {
 }
 
 impl MissedDecision {
-    pub fn new(question: MarkedQuestion) -> MissedDecision {
+    pub(crate) fn new(question: MarkedQuestion) -> MissedDecision {
         let MarkedQuestion { tutor, session, mut feedback } = question;
         // Keep only the question's last sentence, to leave room on screen for the feedback.
         if let Some(Block::Question(text)) = feedback.first_mut()
@@ -43,7 +43,7 @@ impl MissedDecision {
         MissedDecision { lab }
     }
 
-    pub fn draw(&self, context: &Context<'_>, area: Rect, canvas: &mut Canvas<'_>) {
+    pub(crate) fn draw(&self, context: &Context<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         if let Some(lesson) = self.lab.exercise.as_deref() {
             let drawn = &mut Drawn::default();
             exercise::screen::draw_step(context, &self.lab, lesson, area, canvas, drawn);
@@ -51,7 +51,7 @@ impl MissedDecision {
     }
 
     /// Returns the page as plain text, for a screen reader.
-    pub fn aloud(&self) -> String {
+    pub(crate) fn aloud(&self) -> String {
         self.lab.exercise.as_deref().map_or_default(|lesson| lesson.page.plain())
     }
 }

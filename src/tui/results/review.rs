@@ -29,7 +29,7 @@ pub(crate) struct ReviewResult {
 }
 
 impl ReviewResult {
-    pub fn new(results: Vec<ReviewAnswer>, today: u32, next: Option<u32>) -> ReviewResult {
+    pub(crate) fn new(results: Vec<ReviewAnswer>, today: u32, next: Option<u32>) -> ReviewResult {
         ReviewResult { results, today, next, scroll: 0 }
     }
 

@@ -238,7 +238,7 @@ impl StartScreen {
     ///
     /// # Errors
     /// Fails if the text is invalid, or if a saved run cannot be replayed.
-    pub fn of_file(name: &str, text: &str) -> Result<StartScreen, ReplayError> {
+    pub(crate) fn of_file(name: &str, text: &str) -> Result<StartScreen, ReplayError> {
         StartScreen::of(
             RunSource::read(name, text)?,
             faultlab_lab::scenario::script::saved_seed(text),
@@ -249,7 +249,7 @@ impl StartScreen {
     ///
     /// # Errors
     /// Fails if a saved run cannot be replayed.
-    pub fn of(source: RunSource, seed: Option<u64>) -> Result<StartScreen, ReplayError> {
+    pub(crate) fn of(source: RunSource, seed: Option<u64>) -> Result<StartScreen, ReplayError> {
         Ok(match source {
             RunSource::Scenario(name, described) => {
                 let default_seed =

@@ -30,7 +30,7 @@ impl Context<'_> {
     /// Lists the commands that the screen in front shows in its footer, its help and its buttons.
     /// It may include common ones. The list is empty for a screen that builds those three
     /// separately.
-    pub fn offers(&self) -> Vec<Offer> {
+    pub(crate) fn offers(&self) -> Vec<Offer> {
         match self.front {
             Front::Board(board) => board.offers(self),
             Front::Screen(screen) => screen.offers(self),
@@ -45,12 +45,12 @@ impl Context<'_> {
     }
 
     /// Lists the commands of the screen in front, without the common ones.
-    pub fn screen_offers(&self) -> Vec<Offer> {
+    pub(crate) fn screen_offers(&self) -> Vec<Offer> {
         self.offers().into_iter().filter(|offer| !is_common(offer.commands[0])).collect()
     }
 
     /// Lists the common commands that work now.
-    pub fn common_offers(&self) -> Vec<Offer> {
+    pub(crate) fn common_offers(&self) -> Vec<Offer> {
         let screen_offers = self.offers();
         let mut offers = Vec::new();
         for (command, label) in COMMON {

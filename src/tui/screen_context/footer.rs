@@ -45,7 +45,7 @@ struct CommonKey {
 }
 
 impl Footer {
-    pub fn new(context: &Context<'_>, needed: Vec<KeyHint>, optional: Vec<KeyHint>) -> Self {
+    pub(crate) fn new(context: &Context<'_>, needed: Vec<KeyHint>, optional: Vec<KeyHint>) -> Self {
         let mut common = Vec::new();
         for offer in context.common_offers() {
             if let Some(hint) = context.offer_hint(&offer) {
@@ -56,12 +56,12 @@ impl Footer {
     }
 
     /// Returns the footer with every key of the screen in front.
-    pub fn of(context: &Context<'_>) -> Footer {
+    pub(crate) fn of(context: &Context<'_>) -> Footer {
         Footer::new(context, context.key_hints(&context.screen_offers()), Vec::new())
     }
 
     /// Draws the keys that fit into the last row of `area`, and returns the rest.
-    pub fn draw(
+    pub(crate) fn draw(
         &self,
         context: &Context<'_>,
         area: Rect,
@@ -74,13 +74,13 @@ impl Footer {
     }
 
     /// Lists every key, in the order in which they are shown.
-    pub fn all(&self) -> Vec<KeyHint> {
+    pub(crate) fn all(&self) -> Vec<KeyHint> {
         let common = self.common.iter().map(|key| &key.hint);
         self.needed.iter().chain(&self.optional).chain(common).cloned().collect()
     }
 
     /// Chooses the keys that fit into one row.
-    pub fn row(&self, width: usize) -> Vec<KeyHint> {
+    pub(crate) fn row(&self, width: usize) -> Vec<KeyHint> {
         let hints = self.all();
         let mut is_shown = vec![false; hints.len()];
         // The last hint needs no gap after it.
@@ -116,7 +116,7 @@ impl Footer {
     ///
     /// Those share the last row if it has room for help and the key that leaves the screen. If
     /// `is_roomy`, they share it only if it has room for all of them.
-    pub fn rows(mut self, first: Row<'_>, width: usize, is_roomy: bool) -> Vec<Row<'_>> {
+    pub(crate) fn rows(mut self, first: Row<'_>, width: usize, is_roomy: bool) -> Vec<Row<'_>> {
         let theme = first.theme;
         // From here on, `self` has only the other keys.
         let needed = std::mem::take(&mut self.needed);
@@ -148,7 +148,7 @@ impl Footer {
 
 impl Context<'_> {
     /// Draws rows of keys at the bottom of `area`, and returns the area above them.
-    pub fn draw_keys(
+    pub(crate) fn draw_keys(
         &self,
         rows: &[Row<'_>],
         area: Rect,
@@ -162,7 +162,7 @@ impl Context<'_> {
     }
 
     /// Makes keys that have been drawn clickable.
-    pub fn add_buttons(&self, buttons: Vec<KeySpot>, drawn: &mut Drawn) {
+    pub(crate) fn add_buttons(&self, buttons: Vec<KeySpot>, drawn: &mut Drawn) {
         for button in buttons {
             if let Some(number) = self.keymap.click_id_of(&button.key) {
                 drawn.rows.push((button.area, number));
@@ -171,12 +171,12 @@ impl Context<'_> {
     }
 
     /// Returns whether any command of an offer works now.
-    pub fn works(&self, offer: &Offer) -> bool {
+    pub(crate) fn works(&self, offer: &Offer) -> bool {
         offer.commands.iter().any(|command| is_common(*command) || self.refusal(*command).is_none())
     }
 
     /// Names the keys of offers. Those that have no key, or do not work now, are left out.
-    pub fn key_hints(&self, offers: &[Offer]) -> Vec<KeyHint> {
+    pub(crate) fn key_hints(&self, offers: &[Offer]) -> Vec<KeyHint> {
         offers.iter().filter_map(|offer| self.offer_hint(offer)).collect()
     }
 

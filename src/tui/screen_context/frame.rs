@@ -59,7 +59,7 @@ pub(crate) struct Frame<'a, 'b> {
 }
 
 impl<'a, 'b> Frame<'a, 'b> {
-    pub fn new(
+    pub(crate) fn new(
         name: &'static str,
         context: &Context<'a>,
         area: Rect,
@@ -80,32 +80,32 @@ impl<'a, 'b> Frame<'a, 'b> {
     }
 
     /// Lays out rows for a column that is only `width` wide.
-    pub fn narrowed<T>(&mut self, width: usize, lay_out: impl FnOnce(&Self) -> T) -> T {
+    pub(crate) fn narrowed<T>(&mut self, width: usize, lay_out: impl FnOnce(&Self) -> T) -> T {
         let full_width = std::mem::replace(&mut self.area.width, width as u16);
         let rows = lay_out(self);
         self.area.width = full_width;
         rows
     }
 
-    pub fn row(&self) -> Row<'a> {
+    pub(crate) fn row(&self) -> Row<'a> {
         Row::new(self.theme)
     }
 
-    pub fn width(&self) -> usize {
+    pub(crate) fn width(&self) -> usize {
         self.area.width.into()
     }
 
-    pub fn paragraph(&self, style: StyleRole, text: &str) -> Vec<Row<'a>> {
+    pub(crate) fn paragraph(&self, style: StyleRole, text: &str) -> Vec<Row<'a>> {
         self.hanging(&self.row(), style, text)
     }
 
     /// Wraps `text` after `label`, with later rows indented as far as the first.
-    pub fn hanging(&self, label: &Row<'a>, style: StyleRole, text: &str) -> Vec<Row<'a>> {
+    pub(crate) fn hanging(&self, label: &Row<'a>, style: StyleRole, text: &str) -> Vec<Row<'a>> {
         label.clone().hanging(style, text, self.width())
     }
 
     /// Returns a section heading that is `width` wide, with the first of `notes` that fits.
-    pub fn heading(&self, title: &str, notes: &[&str], width: usize) -> Row<'a> {
+    pub(crate) fn heading(&self, title: &str, notes: &[&str], width: usize) -> Row<'a> {
         let mut row = self.row().say(StyleRole::Title, format!("{title} "));
         if let Some(note) = notes.iter().find(|note| row.width() + note.width() <= width) {
             row.add(StyleRole::Muted, format!("{note} "));
@@ -115,7 +115,7 @@ impl<'a, 'b> Frame<'a, 'b> {
     }
 
     /// Returns the key that continues, highlighted, with its label.
-    pub fn main_key(&self, label: &str) -> Row<'a> {
+    pub(crate) fn main_key(&self, label: &str) -> Row<'a> {
         let key = format!(" {} ", self.hints.name(Command::Open));
         let mut row = self.row();
         row.add_key((StyleRole::Selection, &key), (StyleRole::Title, label));
@@ -123,7 +123,7 @@ impl<'a, 'b> Frame<'a, 'b> {
     }
 
     /// Names the keys of commands. Unbound commands are left out.
-    pub fn named(&self, keys: &[Labelled<'_>]) -> Vec<KeyHint> {
+    pub(crate) fn named(&self, keys: &[Labelled<'_>]) -> Vec<KeyHint> {
         let hints =
             keys.iter().map(|(commands, label)| (self.hints.hint(commands), (*label).to_owned()));
         hints.filter(|(key, _)| !key.is_empty()).collect()
@@ -131,7 +131,7 @@ impl<'a, 'b> Frame<'a, 'b> {
 
     /// Appends the `needed` keys to `first`, then the common ones, and the `optional` ones that
     /// fit.
-    pub fn footer(
+    pub(crate) fn footer(
         &self,
         first: Row<'a>,
         needed: &[Labelled<'_>],
@@ -143,14 +143,14 @@ impl<'a, 'b> Frame<'a, 'b> {
     }
 
     /// Like `footer`, for a page that can spare a row at any height.
-    pub fn full_footer(&self, first: Row<'a>, keys: &[Labelled<'_>]) -> Vec<Row<'a>> {
+    pub(crate) fn full_footer(&self, first: Row<'a>, keys: &[Labelled<'_>]) -> Vec<Row<'a>> {
         let footer = Footer::new(&self.context, self.named(keys), Vec::new());
         let is_roomy = true;
         footer.rows(first, self.width(), is_roomy)
     }
 
     /// Returns the top row: the first of `titles` that fits beside `right`.
-    pub fn header(&self, titles: &[String], right: Row<'a>) -> Row<'a> {
+    pub(crate) fn header(&self, titles: &[String], right: Row<'a>) -> Row<'a> {
         let mut row = self.row().say(StyleRole::Title, format!("{}  ", self.name));
         let room = self.width().saturating_sub(row.width() + right.width() + 2);
         row.add(StyleRole::Muted, first_fit(titles, room));
@@ -160,7 +160,12 @@ impl<'a, 'b> Frame<'a, 'b> {
     }
 
     /// Returns a word in block letters with paragraphs beside it. The first paragraph is bold.
-    pub fn banner(&self, word: &'static str, style: StyleRole, texts: &[String]) -> Vec<Row<'a>> {
+    pub(crate) fn banner(
+        &self,
+        word: &'static str,
+        style: StyleRole,
+        texts: &[String],
+    ) -> Vec<Row<'a>> {
         let has_room = self.area.height >= BANNER_HEIGHT_MIN && self.width() >= BANNER_WIDTH_MIN;
         let word_rows: Vec<String> = if has_room && !self.theme.ascii {
             big_text::big(word, Size::Tall).into_iter().map(|row| row + "    ").collect()
@@ -191,14 +196,14 @@ impl<'a, 'b> Frame<'a, 'b> {
     }
 
     /// Draws rows from the row with index `top` on, and records their keys in `buttons`.
-    pub fn draw_rows(&mut self, top: usize, rows: &[Row<'_>]) {
+    pub(crate) fn draw_rows(&mut self, top: usize, rows: &[Row<'_>]) {
         let (_, area) = split_top(self.area, top as u16);
         let buttons = key_row::draw(rows, area, self.buf);
         self.buttons.extend(buttons);
     }
 
     /// Draws `body` between a header and a footer. Returns how far it can be scrolled.
-    pub fn draw_scrolled(
+    pub(crate) fn draw_scrolled(
         &mut self,
         header: Row<'a>,
         body: &[Row<'a>],
@@ -219,7 +224,7 @@ impl<'a, 'b> Frame<'a, 'b> {
     }
 
     /// Lays out sentences about the fault, the error and the failure, in three columns if they fit.
-    pub fn chain(&self, [faults, errors, failures]: [&[String]; 3]) -> Vec<Row<'a>> {
+    pub(crate) fn chain(&self, [faults, errors, failures]: [&[String]; 3]) -> Vec<Row<'a>> {
         let stages = [
             ChainStage { title: "FAULT", style: StyleRole::Active, sentences: faults },
             ChainStage { title: "ERROR", style: StyleRole::Error, sentences: errors },
@@ -272,14 +277,14 @@ impl<'a, 'b> Frame<'a, 'b> {
     }
 
     /// Returns a progress bar.
-    pub fn progress(&self, (done, total): (usize, usize)) -> Row<'a> {
+    pub(crate) fn progress(&self, (done, total): (usize, usize)) -> Row<'a> {
         let filled = PROGRESS_WIDTH * done / total.max(1);
         let bar = self.row().say(StyleRole::Accent, "█".repeat(filled));
         bar.say(StyleRole::Border, "·".repeat(PROGRESS_WIDTH - filled))
     }
 
     /// Appends the rows of `right` to those of `left`, at `column`.
-    pub fn side_by_side(
+    pub(crate) fn side_by_side(
         &self,
         mut left: Vec<Row<'a>>,
         column: usize,

@@ -31,7 +31,7 @@ pub(crate) enum Front<'a> {
 
 impl<'a> Front<'a> {
     /// Returns the screen of a run that nothing covers.
-    pub fn of_run(lab: &'a Lab, presenter: Option<&'a Presenter>) -> Front<'a> {
+    pub(crate) fn of_run(lab: &'a Lab, presenter: Option<&'a Presenter>) -> Front<'a> {
         if let Some(exercise) = lab.controlling_exercise() {
             return Front::Exercise(lab, exercise);
         }
@@ -54,7 +54,7 @@ impl<'a> Front<'a> {
     }
 
     /// Returns the scope in which the keymap looks up this screen's keys.
-    pub fn scope(self) -> Scope {
+    pub(crate) fn scope(self) -> Scope {
         match self {
             Front::Board(board) => board.scope(),
             Front::Screen(screen) => screen.scope(),

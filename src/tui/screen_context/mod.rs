@@ -141,7 +141,7 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the names of the keys on the screen in front.
-    pub fn hints(&self) -> Hints<'a> {
+    pub(crate) fn hints(&self) -> Hints<'a> {
         self.keymap.hints(self.front.scope())
     }
 }

@@ -30,12 +30,16 @@ pub(crate) struct Offer {
 }
 
 impl Offer {
-    pub fn new(commands: &[Command], label: &'static str, description: &'static str) -> Offer {
+    pub(crate) fn new(
+        commands: &[Command],
+        label: &'static str,
+        description: &'static str,
+    ) -> Offer {
         Offer { commands: commands.to_vec(), label, description }
     }
 
     /// Offers a command with the description from its definition.
-    pub fn of(command: Command, label: &'static str) -> Offer {
+    pub(crate) fn of(command: Command, label: &'static str) -> Offer {
         Offer::new(&[command], label, command.definition().description)
     }
 }

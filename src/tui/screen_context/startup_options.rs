@@ -86,7 +86,7 @@ pub enum EntryKind {
 
 /// The user's progress in a lesson.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum LessonStatus {
+pub(crate) enum LessonStatus {
     Done,
     Started,
     /// Every attempt has ended below the pass mark.
@@ -102,15 +102,15 @@ pub enum LessonStatus {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HomeEntry {
     /// Whether the entry is a lesson, a scenario or a saved replay.
-    pub kind: EntryKind,
+    pub(crate) kind: EntryKind,
     /// The name by which the lesson, scenario or saved replay is opened.
-    pub name: String,
+    pub(crate) name: String,
     /// The protocol of a built-in scenario.
-    pub protocol: Option<&'static str>,
+    pub(crate) protocol: Option<&'static str>,
     /// The user's progress in a built-in lesson.
-    pub status: Option<LessonStatus>,
+    pub(crate) status: Option<LessonStatus>,
     /// A one-line description of the entry, shown on the home screen and in the palette.
-    pub description: String,
+    pub(crate) description: String,
 }
 
 impl HomeEntry {

@@ -28,7 +28,7 @@ const CHAIN_DEFINITIONS: [(StyleRole, &str, &str); 3] = [
 impl Presenter {
     /// Returns the caption for the talk's current position, or `None` while the speaker has taken
     /// the run off the script.
-    pub fn card(&self, lab: &Lab) -> Option<Card> {
+    pub(crate) fn card(&self, lab: &Lab) -> Option<Card> {
         if !self.is_on_script(lab) {
             return None;
         }

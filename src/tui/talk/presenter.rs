@@ -46,7 +46,7 @@ pub(crate) enum TalkMode {
 #[derive(Debug)]
 pub struct Presenter {
     /// The name or file path that opens the talk.
-    pub name: String,
+    pub(crate) name: String,
     pub talk: Talk,
     /// The current position in the talk, or the position that playback is heading to.
     pub stop: TalkPosition,
@@ -112,7 +112,7 @@ impl Presenter {
     }
 
     /// Restores the saved position and votes.
-    pub fn resume(&mut self, saved: &SavedTalk) {
+    pub(crate) fn resume(&mut self, saved: &SavedTalk) {
         self.stop = saved.stop(&self.talk).unwrap_or(self.stop);
         self.votes.clone_from(&saved.votes);
         // Discard saved votes for questions that have since been removed, or have gained or lost an
@@ -137,7 +137,7 @@ impl Presenter {
     }
 
     /// Returns the state of the scripted run at a position in the talk. The result is cached.
-    pub fn run_at(&mut self, stop: TalkPosition) -> Session {
+    pub(crate) fn run_at(&mut self, stop: TalkPosition) -> Session {
         if let Some(cached) = self.session_cache.get(&stop) {
             return cached.clone();
         }
@@ -291,7 +291,7 @@ impl Presenter {
 
     /// Returns whether the run still follows the talk's script: it is in the state that the current
     /// position prescribes, or is playing towards it.
-    pub fn is_on_script(&self, lab: &Lab) -> bool {
+    pub(crate) fn is_on_script(&self, lab: &Lab) -> bool {
         if self.mode == TalkMode::Experiment {
             return false;
         }

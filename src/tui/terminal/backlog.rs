@@ -26,7 +26,7 @@ pub(super) struct Backlog {
 
 impl Backlog {
     /// Takes the next item, keeping only the last of consecutive resizes or drags.
-    pub fn pop(&mut self) -> Option<InputItem> {
+    pub(crate) fn pop(&mut self) -> Option<InputItem> {
         let mut item = self.items.pop_front()?;
         while let Some(next) = self.items.pop_front_if(|next| supersedes(next, &item)) {
             item = next;
@@ -34,23 +34,23 @@ impl Backlog {
         Some(item)
     }
 
-    pub fn has_key(&self) -> bool {
+    pub(crate) fn has_key(&self) -> bool {
         self.events.iter().any(|(_, event)| matches!(Event::from(event), Event::Key(_)))
     }
 
     /// Counts the presses of Esc among the `events`.
-    pub fn count_escapes(&self) -> usize {
+    pub(crate) fn count_escapes(&self) -> usize {
         self.events.iter().filter(|(_, event)| is_escape(&Event::from(event))).count()
     }
 
     /// Returns whether Ctrl-c is queued.
-    pub fn has_interrupt(&self) -> bool {
+    pub(crate) fn has_interrupt(&self) -> bool {
         self.items.iter().any(|item| is_control_item(item, 'c'))
             || self.events.iter().any(|(_, event)| is_control(&Event::from(event), 'c'))
     }
 
     /// Removes each queued Ctrl-z. Returns whether there was one.
-    pub fn take_suspend_key(&mut self) -> bool {
+    pub(crate) fn take_suspend_key(&mut self) -> bool {
         let count_before = self.items.len() + self.events.len();
         self.items.retain(|item| !is_control_item(item, 'z'));
         self.events.retain(|(_, event)| !is_control(&Event::from(event), 'z'));
@@ -59,7 +59,7 @@ impl Backlog {
 
     /// Discards the queued input, which was meant for a screen that the user had not seen yet.
     /// Keeps resizes, Ctrl-c and Ctrl-z, which do not depend on the screen.
-    pub fn discard_typed_ahead(&mut self, escape_keys: EscapeKeys) {
+    pub(crate) fn discard_typed_ahead(&mut self, escape_keys: EscapeKeys) {
         let mut keeps_next_escape = escape_keys == EscapeKeys::KeepFirst;
         let mut should_keep = |event: &Event| match event {
             Event::Key(Key { code: Code::Esc, .. }) => std::mem::take(&mut keeps_next_escape),

@@ -70,7 +70,7 @@ pub(super) struct Console {
 
 impl Console {
     /// Sets up the terminal. The caller must restore it.
-    pub fn open(state: &State, signals: SignalQueue) -> io::Result<Console> {
+    pub(crate) fn open(state: &State, signals: SignalQueue) -> io::Result<Console> {
         let captures_mouse = state.captures_mouse();
         set_up_terminal(captures_mouse)?;
         Ok(Console {
@@ -88,7 +88,7 @@ impl Console {
 
     /// Waits for a signal, or until the backlog has input. Returns `None` if the terminal has
     /// closed.
-    pub async fn next(&mut self) -> Option<Arrival> {
+    pub(crate) async fn next(&mut self) -> Option<Arrival> {
         let has_input = !self.backlog.events.is_empty() || !self.backlog.items.is_empty();
         tokio::select! {
             biased;
@@ -101,7 +101,7 @@ impl Console {
     }
 
     /// Turns the backlog's events into keys and pasted text.
-    pub async fn split_input(&mut self, keymap: &Keymap) {
+    pub(crate) async fn split_input(&mut self, keymap: &Keymap) {
         for item in paste_detection::detect_pastes(&mut self.input, &mut self.backlog.events).await
         {
             if let InputItem::Event(event) = &item {
@@ -125,7 +125,7 @@ impl Console {
         }
     }
 
-    pub fn capture_mouse(&mut self, capture: bool) -> io::Result<()> {
+    pub(crate) fn capture_mouse(&mut self, capture: bool) -> io::Result<()> {
         if self.captures_mouse == capture {
             return Ok(());
         }
@@ -133,7 +133,7 @@ impl Console {
         set_mouse_capture(&mut io::stdout(), capture)
     }
 
-    pub fn handle_signal(&mut self, caught: Caught) -> io::Result<()> {
+    pub(crate) fn handle_signal(&mut self, caught: Caught) -> io::Result<()> {
         match caught {
             Caught::End(signal) => self.exit_code = Some(EXIT_SIGNAL_BASE + signal),
             Caught::Stop if signals::can_be_continued() => self.suspend()?,
@@ -148,7 +148,7 @@ impl Console {
     }
 
     /// Restores the terminal, and stops the process until the shell resumes or kills it.
-    pub fn suspend(&mut self) -> io::Result<()> {
+    pub(crate) fn suspend(&mut self) -> io::Result<()> {
         // A process that is stopped in the middle of a write would keep other instances locked out.
         let writes = finish_writes();
         restore();
@@ -171,7 +171,7 @@ impl Console {
     ///
     /// Returns whether the console needs a redraw, because it has shown the progress line or loaded
     /// the home screen's entries. The caller tracks what `work` itself has changed.
-    pub fn run_cancelable(&mut self, state: &mut State, work: &mut Work<'_>) -> bool {
+    pub(crate) fn run_cancelable(&mut self, state: &mut State, work: &mut Work<'_>) -> bool {
         let began = Instant::now();
         let escapes_before = self.backlog.count_escapes();
         // The work may open the home screen or the palette. Load their entries on the worker thread
@@ -206,7 +206,7 @@ impl Console {
     }
 
     /// Returns whether the terminal may show something other than the last frame.
-    pub const fn is_outdated(&self) -> bool {
+    pub(crate) const fn is_outdated(&self) -> bool {
         self.shows_progress || self.needs_repaint
     }
 
@@ -249,7 +249,7 @@ impl Console {
 
     /// Advances playback and analyses by `elapsed` wall-clock time. Those show their own progress,
     /// so a slow tick shows the progress line only if a key press or a repaint is waiting.
-    pub fn tick(&mut self, state: &mut State, elapsed: Duration) {
+    pub(crate) fn tick(&mut self, state: &mut State, elapsed: Duration) {
         worker::tick(state, elapsed, &mut |wait| {
             self.respond_during(wait);
             if self.backlog.has_key() || self.is_outdated() {
@@ -267,7 +267,7 @@ impl Console {
         let _ = self.screen.draw(|frame| wait.draw(&self.last_frame, frame.buffer_mut()));
     }
 
-    pub fn draw(&mut self, state: &mut State) -> io::Result<()> {
+    pub(crate) fn draw(&mut self, state: &mut State) -> io::Result<()> {
         if self.exit_code.is_some() {
             return Ok(());
         }

@@ -4,7 +4,7 @@ use std::io;
 
 /// A received signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Caught {
+pub(crate) enum Caught {
     /// The process was asked to terminate. The value is the signal number.
     End(u8),
     /// Restore the terminal and stop (`SIGTSTP`).
@@ -27,7 +27,7 @@ mod unix {
     /// this process is not in the session leader's process group. It would be if a terminal or a
     /// script had started it directly. Inside a container, a session that began outside the
     /// container has ID 0.
-    pub fn can_be_continued() -> bool {
+    pub(crate) fn can_be_continued() -> bool {
         let Ok(session) = getsid(None) else { return false };
         getpgrp() != session && getsid(Some(getppid())) == Ok(session)
     }
@@ -44,7 +44,7 @@ mod unix {
 
     /// The installed signal listeners.
     #[derive(Debug)]
-    pub struct Signals {
+    pub(crate) struct Signals {
         terminate: Signal,
         hang_up: Signal,
         interrupt: Signal,
@@ -58,7 +58,7 @@ mod unix {
         ///
         /// # Errors
         /// Fails if a signal handler cannot be registered.
-        pub fn listen() -> io::Result<Signals> {
+        pub(crate) fn listen() -> io::Result<Signals> {
             Ok(Signals {
                 terminate: signal(SignalKind::terminate())?,
                 hang_up: signal(SignalKind::hangup())?,
@@ -71,7 +71,7 @@ mod unix {
 
         /// Waits for the next signal. Terminating signals take priority, because a shell that kills
         /// a stopped job also sends `SIGCONT`.
-        pub async fn next(&mut self) -> Caught {
+        pub(crate) async fn next(&mut self) -> Caught {
             let number = |number: Number| Caught::End(number as u8);
             tokio::select! {
                 biased;
@@ -91,7 +91,7 @@ mod unix {
         ///
         /// # Errors
         /// Fails if the signal cannot be sent.
-        pub async fn stop_the_group(&mut self) -> io::Result<()> {
+        pub(crate) async fn stop_the_group(&mut self) -> io::Result<()> {
             send_stop()?;
             self.resume.recv().await;
             Ok(())
@@ -114,7 +114,7 @@ mod other {
     const HANG_UP: u8 = 1;
 
     /// Returns `false`: this platform has no job control.
-    pub fn can_be_continued() -> bool {
+    pub(crate) fn can_be_continued() -> bool {
         false
     }
 
@@ -129,19 +129,19 @@ mod other {
 
     /// The listener for the closing of the console.
     #[derive(Debug)]
-    pub struct Signals(CtrlClose);
+    pub(crate) struct Signals(CtrlClose);
 
     impl Signals {
         /// Installs the listener.
         ///
         /// # Errors
         /// Fails if the handler cannot be registered.
-        pub fn listen() -> io::Result<Signals> {
+        pub(crate) fn listen() -> io::Result<Signals> {
             ctrl_close().map(Signals)
         }
 
         /// Waits until the console is closed. Windows then leaves the program a few seconds.
-        pub async fn next(&mut self) -> Caught {
+        pub(crate) async fn next(&mut self) -> Caught {
             self.0.recv().await;
             Caught::End(HANG_UP)
         }
@@ -150,7 +150,7 @@ mod other {
         ///
         /// # Errors
         /// Never fails on this platform.
-        pub async fn stop_the_group(&mut self) -> io::Result<()> {
+        pub(crate) async fn stop_the_group(&mut self) -> io::Result<()> {
             std::future::ready(Ok(())).await
         }
     }

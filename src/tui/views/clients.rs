@@ -31,7 +31,7 @@ const LONG_PENDING: Span = Span::millis(250);
 
 /// The pane that lists the clients.
 #[derive(Debug)]
-pub struct Clients;
+pub(crate) struct Clients;
 
 impl View for Clients {
     fn pane(&self) -> Pane {

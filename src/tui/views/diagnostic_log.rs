@@ -13,7 +13,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The pane that shows log messages.
 #[derive(Debug)]
-pub struct Log;
+pub(crate) struct Log;
 
 impl View for Log {
     fn pane(&self) -> Pane {

@@ -42,7 +42,7 @@ const INDENT: usize = 12;
 
 /// The pane that lists events.
 #[derive(Debug)]
-pub struct Events;
+pub(crate) struct Events;
 
 /// One entry of the event list.
 #[derive(Debug)]

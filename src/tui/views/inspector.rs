@@ -57,7 +57,7 @@ const VERDICT_COLUMN: usize = 27;
 
 /// The pane that shows details of the selection.
 #[derive(Debug)]
-pub struct Inspector;
+pub(crate) struct Inspector;
 
 /// A row of the inspector.
 struct Line<'a> {

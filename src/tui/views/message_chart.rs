@@ -48,7 +48,7 @@ pub(crate) struct Chart {
 
 impl Chart {
     /// Gives a lifeline to as many of `wanted` as fit in `width`, with the clients on the left.
-    pub fn choose_members(
+    pub(crate) fn choose_members(
         wanted: impl Iterator<Item = Address>,
         width: u16,
         theme: &Theme,
@@ -73,7 +73,7 @@ impl Chart {
 
     /// Builds the diagram. `lifeline_of` gives each member's heading, and `style_of` the look of
     /// the exchange at each index.
-    pub fn new(
+    pub(crate) fn new(
         members: Vec<Address>,
         exchanges: &[DiagramEntry],
         lifeline_of: impl Fn(Address) -> Lifeline,
@@ -100,13 +100,13 @@ impl Chart {
     }
 
     /// Returns the index of the first row that shows the exchange at an index.
-    pub fn row_of(&self, exchange: usize) -> Option<usize> {
+    pub(crate) fn row_of(&self, exchange: usize) -> Option<usize> {
         self.sources.iter().position(|exchanges| exchanges.contains(&exchange))
     }
 
     /// Draws the diagram. Where `history` says that a member is in a lasting state, such as crashed
     /// or leader, a bar replaces its lifeline.
-    pub fn draw(
+    pub(crate) fn draw(
         &self,
         history: &StateHistory,
         options: Options,

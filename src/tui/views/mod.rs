@@ -44,7 +44,7 @@ const MILESTONES_READ_MAX: usize = 20_000;
 const VALUE_COLUMN: usize = 15;
 
 /// Draws a notice that the terminal is too small, with the required size.
-pub fn too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
+pub(crate) fn too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
     let required = format!("needs {FULL_WIDTH}x{FULL_HEIGHT}");
     let one_line = format!("too small: {}x{}, {required}", area.width, area.height);
     let middle = Rect { y: area.y + area.height / 2, height: 1, ..area };

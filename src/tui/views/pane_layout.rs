@@ -24,9 +24,9 @@ const CLUSTER_PANE: Pane = Pane::Grid;
 const LANES_PANE: Pane = Pane::Chain;
 
 /// Minimum usable width of the lab, in columns.
-pub const WIDTH_MIN: u16 = 40;
+pub(crate) const WIDTH_MIN: u16 = 40;
 /// Minimum usable height of the lab, in rows.
-pub const HEIGHT_MIN: u16 = 10;
+pub(crate) const HEIGHT_MIN: u16 = 10;
 /// The columns and rows for which every screen is designed.
 pub(crate) const FULL_WIDTH: u16 = 80;
 pub(crate) const FULL_HEIGHT: u16 = 24;
@@ -46,18 +46,18 @@ const ONE_COLUMN_LANES_FROM: u16 = 12;
 const TWO_COLUMN_LANES_FROM: u16 = 22;
 
 /// Returns whether an area is below the minimum usable size.
-pub fn too_small(area: Rect) -> bool {
+pub(crate) fn too_small(area: Rect) -> bool {
     area.width < WIDTH_MIN || area.height < HEIGHT_MIN
 }
 
 /// Returns the title bar's row.
-pub fn title(area: Rect) -> Rect {
+pub(crate) fn title(area: Rect) -> Rect {
     Rect { height: area.height.min(1), ..area }
 }
 
 /// Returns the panes that fit in an area, with their positions. A pane that the layout does not
 /// include replaces the events while it has the focus.
-pub fn panes(area: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
+pub(crate) fn panes(area: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
     if too_small(area) {
         return Vec::new();
     }

@@ -24,7 +24,7 @@ pub(crate) struct Axis {
 
 impl Axis {
     /// Returns an axis of `width` columns that includes the furthest time simulated.
-    pub fn for_session(session: &Session, width: u16) -> Axis {
+    pub(crate) fn for_session(session: &Session, width: u16) -> Axis {
         let now = session.clock();
         // The frontier is the furthest point simulated. The clock is behind it after a rewind.
         let end = session.frontier().at.max(now);
@@ -44,7 +44,7 @@ impl Axis {
     }
 
     /// Returns the zero-based column of an instant, or `None` if it is outside the axis.
-    pub fn column(self, at: Instant) -> Option<u16> {
+    pub(crate) fn column(self, at: Instant) -> Option<u16> {
         let offset = at.0.checked_sub(self.from.0)?;
         if offset > self.duration.0 {
             return None;
@@ -55,12 +55,12 @@ impl Axis {
     }
 
     /// Returns the instant at which a column begins.
-    pub fn instant(self, column: u16) -> Instant {
+    pub(crate) fn instant(self, column: u16) -> Instant {
         self.from + Span((self.duration.0 * u64::from(column)).div_ceil(self.width.max(1).into()))
     }
 
     /// Returns a round step that spans at least `gap` columns, and its multiples on the axis.
-    pub fn ticks(self, gap: u16) -> (Span, impl Iterator<Item = Instant>) {
+    pub(crate) fn ticks(self, gap: u16) -> (Span, impl Iterator<Item = Instant>) {
         let step_min = self.instant(gap).since(self.from);
         let step = TICKS
             .into_iter()

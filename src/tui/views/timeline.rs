@@ -37,11 +37,11 @@ const LEGEND_MIN: u16 = 110;
 
 /// The pane that shows the timeline.
 #[derive(Debug)]
-pub struct Timeline;
+pub(crate) struct Timeline;
 
 /// Returns the instant at a terminal column of a timeline drawn in `area`, clamped to the furthest
 /// time simulated.
-pub fn instant_at(session: &Session, area: Rect, column: u16) -> Option<Instant> {
+pub(crate) fn instant_at(session: &Session, area: Rect, column: u16) -> Option<Instant> {
     if !(area.left()..area.right()).contains(&column) {
         return None;
     }

@@ -12,7 +12,7 @@ use ratatui::style::Style;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// How long a message stays visible after it arrived or was lost, while playback is paused.
-pub const GLOW: Span = Span::millis(4);
+pub(crate) const GLOW: Span = Span::millis(4);
 
 /// A read-only view of the run at one instant, built once per frame.
 #[derive(Debug)]
@@ -83,7 +83,7 @@ pub enum Pane {
 
 impl Pane {
     /// All panes, in the order in which the Tab key cycles through them.
-    pub const ALL: [Pane; 7] = [
+    pub(crate) const ALL: [Pane; 7] = [
         Pane::Grid,
         Pane::Chain,
         Pane::Inspector,
@@ -100,14 +100,14 @@ pub struct PlaybackState {
     /// Whether simulated time is advancing.
     pub running: bool,
     /// The playback speed as text, such as `1/10 of real time`. Empty if no speed should be shown.
-    pub speed: String,
+    pub(crate) speed: String,
 }
 
 /// Display options for a view.
 #[derive(Clone, Debug)]
 pub struct ViewOptions<'a> {
     /// Colours and glyphs.
-    pub theme: &'a Theme,
+    pub(crate) theme: &'a Theme,
     /// The pane with keyboard focus.
     pub focus: Pane,
     /// The selected node, client or link.
@@ -117,14 +117,14 @@ pub struct ViewOptions<'a> {
     /// How far the focused pane is scrolled, in rows.
     pub scroll: usize,
     /// Whether to draw messages as whole arrows instead of animating them.
-    pub reduced_motion: bool,
+    pub(crate) reduced_motion: bool,
     /// The least simulated time for which a message is visible. A faster one is drawn more slowly.
     pub min_visible_time: Span,
     /// The current playback state.
     pub playback: PlaybackState,
     /// Whether a lesson or talk question is awaiting an answer. If so, the overview hides anything
     /// that would reveal the answer.
-    pub has_open_question: bool,
+    pub(crate) has_open_question: bool,
 }
 
 impl<'a> ViewOptions<'a> {
@@ -144,7 +144,7 @@ impl<'a> ViewOptions<'a> {
     }
 
     /// Returns the theme's style for a style role.
-    pub fn style(&self, style: StyleRole) -> Style {
+    pub(crate) fn style(&self, style: StyleRole) -> Style {
         self.theme.style(style)
     }
 }
@@ -186,5 +186,5 @@ pub struct Drawn {
     /// keys in the footer follow.
     pub rows: Vec<(Rect, usize)>,
     /// The position of the text cursor.
-    pub cursor: Option<Position>,
+    pub(crate) cursor: Option<Position>,
 }

@@ -10,7 +10,7 @@ type Font = [(char, &'static str); 37];
 
 /// The size of block letters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Size {
+pub(crate) enum Size {
     /// Three rows high.
     Small,
     /// Four rows high.
@@ -103,7 +103,7 @@ static TALL: Font = [
 
 impl Size {
     /// Returns the height of the letters, in rows.
-    pub const fn rows(self) -> u16 {
+    pub(crate) const fn rows(self) -> u16 {
         match self {
             Size::Small => 3,
             Size::Tall => 4,
@@ -117,7 +117,7 @@ const GAP: usize = 2;
 
 /// Renders a word in block letters, as rows of equal width. Characters other than capital letters,
 /// digits and `%` become gaps.
-pub fn big(word: &str, size: Size) -> Vec<String> {
+pub(crate) fn big(word: &str, size: Size) -> Vec<String> {
     let letters: Vec<Vec<&str>> = word
         .chars()
         .map(|letter| bitmap(letter, size).map_or_default(|rows| rows.split('/').collect()))
@@ -138,7 +138,7 @@ pub fn big(word: &str, size: Size) -> Vec<String> {
 }
 
 /// Returns the width of a word in block letters, in columns.
-pub fn width(word: &str, size: Size) -> u16 {
+pub(crate) fn width(word: &str, size: Size) -> u16 {
     let mut pixels = 0;
     for letter in word.chars() {
         let letter_width = bitmap(letter, size).and_then(|rows| rows.find('/')).unwrap_or(GAP);

@@ -16,7 +16,7 @@ use crate::tui::widgets::spans::{self, draw_rows};
 
 /// The border style of a box.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BorderStyle {
+pub(crate) enum BorderStyle {
     /// Rounded corners, which distinguish a group such as a zone from a node.
     Round,
     /// A thin border, for an ordinary node.
@@ -40,7 +40,7 @@ impl BorderStyle {
 }
 
 /// A buffer with a theme and a clipping area.
-pub struct Canvas<'a> {
+pub(crate) struct Canvas<'a> {
     /// The buffer to draw on.
     pub buf: &'a mut Buffer,
     /// Colours and glyphs.
@@ -55,7 +55,7 @@ impl Canvas<'_> {
     }
 
     /// Writes text and returns the column after it. Text that does not fit ends at a word boundary.
-    pub fn put(&mut self, x: u16, y: u16, text: &str, style_role: StyleRole) -> u16 {
+    pub(crate) fn put(&mut self, x: u16, y: u16, text: &str, style_role: StyleRole) -> u16 {
         let area = self.area.intersection(self.buf.area);
         if y < area.y || y >= area.bottom() || x < area.x || x >= area.right() {
             return x;
@@ -89,7 +89,7 @@ impl Canvas<'_> {
 
     /// Writes one single-width glyph and returns the column after it. This is much faster than
     /// [`Canvas::put`] for large numbers of glyphs.
-    pub fn glyph(&mut self, x: u16, y: u16, glyph: char, style_role: StyleRole) -> u16 {
+    pub(crate) fn glyph(&mut self, x: u16, y: u16, glyph: char, style_role: StyleRole) -> u16 {
         if !self.area.contains((x, y).into()) {
             return x;
         }
@@ -107,7 +107,7 @@ impl Canvas<'_> {
     }
 
     /// Writes styled pieces of text one after another, clipped to `at`.
-    pub fn line(&mut self, at: Rect, pieces: &[(StyleRole, String)]) {
+    pub(crate) fn line(&mut self, at: Rect, pieces: &[(StyleRole, String)]) {
         let outer = self.area;
         self.area = outer.intersection(at);
         let mut x = at.x;
@@ -124,7 +124,7 @@ impl Canvas<'_> {
     }
 
     /// Draws an empty box.
-    pub fn draw_box(&mut self, at: Rect, border: BorderStyle, style: StyleRole) {
+    pub(crate) fn draw_box(&mut self, at: Rect, border: BorderStyle, style: StyleRole) {
         if at.width < 2 || at.height < 2 {
             return;
         }

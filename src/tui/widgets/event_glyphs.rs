@@ -12,7 +12,7 @@ use faultlab_sim::{
 use super::theme::StyleRole;
 
 /// Returns the glyph and style role for a record.
-pub fn mark(record: &Record) -> (char, StyleRole) {
+pub(crate) fn mark(record: &Record) -> (char, StyleRole) {
     match &record.what {
         // Use a neutral dot for messages, because a message's own glyph could be mistaken for an
         // error or a fault in the event list.
@@ -40,7 +40,7 @@ pub fn mark(record: &Record) -> (char, StyleRole) {
 }
 
 /// Returns the glyph and style role for a node's role.
-pub const fn role_mark(role: Role) -> (char, StyleRole) {
+pub(crate) const fn role_mark(role: Role) -> (char, StyleRole) {
     match role {
         Role::PreCandidate => ('△', StyleRole::Candidate),
         Role::Candidate => ('◇', StyleRole::Candidate),
@@ -58,7 +58,7 @@ pub const fn role_mark(role: Role) -> (char, StyleRole) {
 }
 
 /// Returns whether the nodes are all peers: their roles indicate a leaderless protocol.
-pub fn are_equals(nodes: &[NodeSnapshot]) -> bool {
+pub(crate) fn are_equals(nodes: &[NodeSnapshot]) -> bool {
     use Role::{Listener, Member, Participant, Spreader};
     nodes.iter().all(|node| {
         let role = node.status.role;
@@ -67,24 +67,24 @@ pub fn are_equals(nodes: &[NodeSnapshot]) -> bool {
 }
 
 /// Returns whether a node in this role needs a leader.
-pub const fn awaits_leader(role: Role) -> bool {
+pub(crate) const fn awaits_leader(role: Role) -> bool {
     matches!(role, Role::Backup | Role::Candidate | Role::Follower | Role::PreCandidate)
 }
 
 /// Returns the time of the scenario's next scheduled fault, if any.
-pub fn planned(session: &Session) -> Option<Instant> {
+pub(crate) fn planned(session: &Session) -> Option<Instant> {
     let times = session.scenario().faults.iter().map(|fault| Instant(fault.at.0));
     times.filter(|at| *at > session.clock()).min()
 }
 
 /// Returns a hint with the time of the next scheduled fault and the key that jumps to it.
-pub fn next_planned(session: &Session) -> Option<String> {
+pub(crate) fn next_planned(session: &Session) -> Option<String> {
     planned(session)
         .map(|at| format!("The next scheduled fault is at {at}; press ] to jump to it."))
 }
 
 /// Returns the glyph and style role for a process state.
-pub const fn life_mark(process_state: ProcessState) -> (char, StyleRole) {
+pub(crate) const fn life_mark(process_state: ProcessState) -> (char, StyleRole) {
     match process_state {
         ProcessState::Up => ('◦', StyleRole::Healthy),
         ProcessState::Paused => ('‖', StyleRole::Paused),

@@ -93,7 +93,7 @@ pub(crate) fn split_bottom(area: Rect, rows: u16) -> (Rect, Rect) {
 
 /// Wraps text into rows of at most `width` columns. Rows end at spaces, or inside text that has
 /// none; see `split_long_words`.
-pub fn wrapped(text: &str, width: usize) -> Vec<String> {
+pub(crate) fn wrapped(text: &str, width: usize) -> Vec<String> {
     let rows = spans::wrap(&[(StyleRole::Text, text.to_owned())], 0, width);
     if rows.is_empty() {
         vec![String::new()]

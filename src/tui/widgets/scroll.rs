@@ -19,30 +19,30 @@ pub(crate) struct Viewport {
 
 impl Viewport {
     /// Begins at the row `first` of `count`, or earlier if that would leave some of `room` empty.
-    pub fn at(first: usize, count: usize, room: usize) -> Viewport {
+    pub(crate) fn at(first: usize, count: usize, room: usize) -> Viewport {
         let shown = room.min(count);
         let above = first.min(count - shown);
         Viewport { above, shown, below: count - shown - above }
     }
 
     /// Like `at`, but keeps the last row of `area` for the hint, if there is one.
-    pub fn within(first: usize, count: usize, area: Rect) -> Viewport {
+    pub(crate) fn within(first: usize, count: usize, area: Rect) -> Viewport {
         let height = usize::from(area.height);
         let has_hint = count > height && height > 1;
         Viewport::at(first, count, if has_hint { height - 1 } else { height })
     }
 
     /// Keeps the selected row near the middle.
-    pub fn around(selected: usize, count: usize, room: usize) -> Viewport {
+    pub(crate) fn around(selected: usize, count: usize, room: usize) -> Viewport {
         Viewport::at(selected.saturating_sub(room / 2), count, room)
     }
 
-    pub const fn range(self) -> std::ops::Range<usize> {
+    pub(crate) const fn range(self) -> std::ops::Range<usize> {
         self.above..self.above + self.shown
     }
 
     /// Describes the hidden rows: `▲ 2 more above  ▼ 3 more below`.
-    pub fn hint(self) -> String {
+    pub(crate) fn hint(self) -> String {
         let mut parts = Vec::new();
         if self.above > 0 {
             parts.push(format!("▲ {} more above", self.above));

@@ -16,7 +16,7 @@ use crate::tui::widgets::{cells, spans};
 
 /// Builder for one row of styled text, filled from left to right.
 #[derive(Clone, Debug)]
-pub struct Row<'a> {
+pub(crate) struct Row<'a> {
     pub(crate) theme: &'a Theme,
     spans: Spans,
     width: usize,
@@ -25,7 +25,7 @@ pub struct Row<'a> {
 
 impl<'a> Row<'a> {
     /// Creates an empty row.
-    pub fn new(theme: &'a Theme) -> Row<'a> {
+    pub(crate) fn new(theme: &'a Theme) -> Row<'a> {
         Row::of(theme, Spans::new())
     }
 
@@ -35,37 +35,37 @@ impl<'a> Row<'a> {
 
     /// Appends text in the given style and returns the row, for chaining.
     #[must_use]
-    pub fn say(mut self, style: StyleRole, text: impl Into<Cow<'static, str>>) -> Row<'a> {
+    pub(crate) fn say(mut self, style: StyleRole, text: impl Into<Cow<'static, str>>) -> Row<'a> {
         self.add(style, text);
         self
     }
 
     /// Appends text in the given style.
-    pub fn add(&mut self, style: StyleRole, text: impl Into<Cow<'static, str>>) {
+    pub(crate) fn add(&mut self, style: StyleRole, text: impl Into<Cow<'static, str>>) {
         let text = self.theme.substitute_names(text.into());
         self.width += text.width();
         self.spans.push((style, text.into_owned()));
     }
 
     /// Pads with spaces up to `column` (0-based). Adds at least one space unless the row is empty.
-    pub fn tab(&mut self, column: usize) {
+    pub(crate) fn tab(&mut self, column: usize) {
         let blanks =
             if self.is_empty() { column } else { column.saturating_sub(self.width).max(1) };
         self.add(StyleRole::Text, " ".repeat(blanks));
     }
 
     /// Appends the contents of another row.
-    pub fn join(&mut self, other: Row<'_>) {
+    pub(crate) fn join(&mut self, other: Row<'_>) {
         self.width += other.width;
         self.spans.extend(other.spans);
     }
 
     /// Returns the width in terminal columns.
-    pub fn width(&self) -> usize {
+    pub(crate) fn width(&self) -> usize {
         self.width
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.width == 0
     }
 
@@ -100,7 +100,7 @@ impl<'a> Row<'a> {
     }
 
     /// Draws the row on the first line of `area`. A row that is too long is shortened as by `clip`.
-    pub fn draw(&self, area: Rect, buf: &mut Buffer) {
+    pub(crate) fn draw(&self, area: Rect, buf: &mut Buffer) {
         let area = area.intersection(buf.area);
         if area.is_empty() {
             return;
@@ -127,7 +127,7 @@ impl<'a> Row<'a> {
 
     /// Draws the row right-aligned in `area`. Draws nothing if that would leave fewer than `beside`
     /// columns free on its left.
-    pub fn draw_right(&self, area: Rect, beside: usize, buf: &mut Buffer) {
+    pub(crate) fn draw_right(&self, area: Rect, beside: usize, buf: &mut Buffer) {
         let area = area.intersection(buf.area);
         if area.is_empty() || self.width + beside > usize::from(area.width) {
             return;
@@ -240,12 +240,18 @@ pub(crate) fn padded(text: &str, width: usize) -> String {
 }
 
 /// Splits an area into areas of one row each.
-pub fn rows(area: Rect) -> impl Iterator<Item = Rect> {
+pub(crate) fn rows(area: Rect) -> impl Iterator<Item = Rect> {
     (area.top()..area.bottom()).map(move |y| Rect { y, height: 1, ..area })
 }
 
 /// Overwrites one cell with a glyph in the given style.
-pub fn glyph(at: (u16, u16), glyph: char, style: StyleRole, theme: &Theme, buf: &mut Buffer) {
+pub(crate) fn glyph(
+    at: (u16, u16),
+    glyph: char,
+    style: StyleRole,
+    theme: &Theme,
+    buf: &mut Buffer,
+) {
     if let Some(cell) = buf.cell_mut(at) {
         let background = Style::reset().patch(theme.style(StyleRole::Text));
         cell.set_char(glyph).set_style(background.patch(theme.style(style)));
@@ -253,7 +259,7 @@ pub fn glyph(at: (u16, u16), glyph: char, style: StyleRole, theme: &Theme, buf: 
 }
 
 /// Highlights `area` with the selection style.
-pub fn select(area: Rect, theme: &Theme, buf: &mut Buffer) {
+pub(crate) fn select(area: Rect, theme: &Theme, buf: &mut Buffer) {
     buf.set_style(area.intersection(buf.area), theme.style(StyleRole::Selection));
 }
 

@@ -64,7 +64,7 @@ pub enum StyleRole {
 
 impl StyleRole {
     /// All roles. A theme must define a style for each.
-    pub const ALL: [StyleRole; 21] = [
+    pub(crate) const ALL: [StyleRole; 21] = [
         StyleRole::Text,
         StyleRole::Muted,
         StyleRole::Border,
@@ -166,7 +166,7 @@ impl Theme {
     ///
     /// # Errors
     /// Fails if the text is not a valid theme or omits a role.
-    pub fn read(text: &str) -> Result<Theme, String> {
+    pub(crate) fn read(text: &str) -> Result<Theme, String> {
         let options = ron::Options::default().with_default_extension(Extensions::IMPLICIT_SOME);
         let file: ThemeFile = options.from_str(text).map_err(|error| error.to_string())?;
         let mut styles = [Style::new(); StyleRole::ALL.len()];
@@ -199,7 +199,7 @@ impl Theme {
     /// Maps each colour to the nearest in the 256-colour palette, for terminals without true
     /// colour.
     #[must_use]
-    pub fn with_few_colours(mut self) -> Theme {
+    pub(crate) fn with_few_colours(mut self) -> Theme {
         for style in &mut self.styles {
             style.fg = style.fg.map(nearest_xterm_colour);
             style.bg = style.bg.map(nearest_xterm_colour);
@@ -216,7 +216,7 @@ impl Theme {
 
     /// Sets the display names of nodes.
     #[must_use]
-    pub fn with_names(mut self, names: Names) -> Theme {
+    pub(crate) fn with_names(mut self, names: Names) -> Theme {
         self.names = names;
         self
     }
@@ -242,7 +242,7 @@ impl Theme {
 
     /// Converts every glyph in `area` to ASCII if the theme is ASCII-only. This is the last step in
     /// drawing a frame.
-    pub fn finish(&self, area: Rect, buf: &mut Buffer) {
+    pub(crate) fn finish(&self, area: Rect, buf: &mut Buffer) {
         if !self.ascii {
             return;
         }
@@ -294,7 +294,7 @@ fn squared_distance(one: [u8; 3], other: [u8; 3]) -> u32 {
 
 /// Returns the ASCII fallback for a glyph. Some glyphs share a fallback and are distinguished by
 /// the label next to them.
-pub const fn ascii(glyph: char) -> char {
+pub(crate) const fn ascii(glyph: char) -> char {
     match glyph {
         ' '..='~' => glyph,
         '─' | '╌' | '–' => '-',

@@ -30,7 +30,7 @@ use super::trace::index::Index;
 /// Explains the oldest pending request. Returns `None` if there is none, or if its records were
 /// discarded.
 #[cfg(test)]
-pub fn waiting(session: &Session) -> Option<Chain> {
+pub(crate) fn waiting(session: &Session) -> Option<Chain> {
     explain(session).map(|(chain, _)| chain)
 }
 
@@ -166,7 +166,7 @@ pub fn is_of_one(chain: &Chain) -> bool {
 }
 
 impl Chain {
-    pub fn explains_pending_request(&self) -> bool {
+    pub(crate) fn explains_pending_request(&self) -> bool {
         // The finding about a pending request cites only the request's start as evidence. One about
         // a request that completed late also cites its response.
         self.finding.property == latency_slo::KIND.property && self.finding.evidence.len() == 1

@@ -59,7 +59,7 @@ impl Model {
     }
 
     /// Returns the failure class's lowercase identifier, such as `byzantine`.
-    pub const fn id(self) -> &'static str {
+    pub(crate) const fn id(self) -> &'static str {
         match self {
             Model::Crash => "crash",
             Model::Omission => "omission",
@@ -360,11 +360,11 @@ pub struct Proved {
     /// A description of the runs and their results.
     pub evidence: String,
     /// Number of runs compared.
-    pub runs: u64,
+    pub(crate) runs: u64,
     /// Replay token of an example run.
     pub token: String,
     /// Literature reference for the claim.
-    pub source: &'static str,
+    pub(crate) source: &'static str,
 }
 
 impl Arrow {
@@ -576,7 +576,7 @@ fn seen_by_others(scenario: &Scenario, seed: u64) -> Vec<Observation> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Bound {
     /// Name of the failure model, such as `omission`.
-    pub fault: &'static str,
+    pub(crate) fault: &'static str,
     /// The minimum number of nodes if message delays and processing times have known bounds.
     pub synchronous: &'static str,
     /// The minimum number of nodes if message delays are unbounded.

@@ -29,7 +29,7 @@ pub(crate) use reference_values::Published;
 use serde::Serialize;
 
 /// Maximum number of trials per experiment. Results converge long before this.
-pub const TRIALS_MAX: u64 = 1_000_000;
+pub(crate) const TRIALS_MAX: u64 = 1_000_000;
 
 /// The definition of an experiment.
 #[derive(Debug)]
@@ -46,16 +46,16 @@ pub struct Experiment {
     ///
     /// # Errors
     /// Fails if the parameters are incompatible with each other.
-    pub measure: fn(&Settings, &Trials) -> Result<Measured, String>,
+    pub(crate) measure: fn(&Settings, &Trials) -> Result<Measured, String>,
 }
 
 /// The result table of an experiment, and any published figures to compare it with.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Measured {
     /// The results, with one row for each combination of parameter values that was tried.
-    pub rows: Vec<Row>,
+    pub(crate) rows: Vec<Row>,
     /// Published figures for these settings, if any.
-    pub published: Option<Published>,
+    pub(crate) published: Option<Published>,
 }
 
 /// The results of an experiment, with everything needed to reproduce them.
@@ -92,7 +92,7 @@ pub const EXPERIMENTS: &[&Experiment] = &[
 ];
 
 /// Experiments on real outages. They are listed separately because they simulate entire days.
-pub const INCIDENTS: &[&Experiment] = &[&studies::incident_what_ifs::EXPERIMENT];
+pub(crate) const INCIDENTS: &[&Experiment] = &[&studies::incident_what_ifs::EXPERIMENT];
 
 /// Iterates over [`EXPERIMENTS`] and [`INCIDENTS`].
 pub fn all() -> impl Iterator<Item = &'static Experiment> {

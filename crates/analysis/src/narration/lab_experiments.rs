@@ -34,7 +34,7 @@ pub struct ProtocolExperiments {
     /// The id of the property that a verdict names, unless the fault threatens another sooner.
     pub guarantee: String,
     /// What the protocol depends on. A verdict names the first assumption that a fault breaks.
-    pub assumes: Vec<Assumed>,
+    pub(crate) assumes: Vec<Assumed>,
     /// The fault that the protocol is built for.
     pub within: LabExperiment,
     /// A fault outside its failure model.

@@ -19,7 +19,7 @@ use super::symptoms::Symptom;
 use crate::oncall::Class;
 
 /// The name under which a brief lists all safety properties.
-pub const SAFETY: &str = "safety";
+pub(crate) const SAFETY: &str = "safety";
 
 /// Text for the placeholders of a template, such as `$nodes`. It may contain further placeholders.
 type Variables = BTreeMap<String, String>;
@@ -36,7 +36,7 @@ pub struct Brief {
     /// Each requirement, and the checks that test it: [`SAFETY`], a property or the name of an SLO.
     pub requirements: Vec<(String, Vec<String>)>,
     /// The id of each failure class that the description implies, and the words that imply it.
-    pub classes: Vec<(String, String)>,
+    pub(crate) classes: Vec<(String, String)>,
     /// Classes that are a fair reading of the description too, but that no attack uses.
     #[serde(default)]
     pub arguable: Vec<String>,
@@ -110,7 +110,7 @@ pub struct Attack {
     /// Whether the system guarantees less than linearizability, so that only `expect` and `slo`
     /// count.
     #[serde(default)]
-    pub allows_stale_reads: bool,
+    pub(crate) allows_stale_reads: bool,
     /// The template variables that this attack sets.
     set: Variables,
 }
@@ -173,7 +173,7 @@ impl Brief {
         Design(vec![0; self.options.len()])
     }
 
-    pub fn value(&self, design: &Design, option: usize) -> &Value {
+    pub(crate) fn value(&self, design: &Design, option: usize) -> &Value {
         &self.options[option].values[design.0[option]]
     }
 

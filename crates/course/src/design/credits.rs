@@ -55,7 +55,7 @@ pub struct Credits {
 }
 
 impl Credits {
-    pub fn new(brief: &'static Brief, design: &Design) -> Credits {
+    pub(crate) fn new(brief: &'static Brief, design: &Design) -> Credits {
         let mut credits = Vec::new();
         let mut pending = VecDeque::new();
         let changed_options =
@@ -92,7 +92,7 @@ impl Credits {
     }
 
     /// Advances the first pending test, and records its result if it is complete.
-    pub fn step(&mut self) {
+    pub(crate) fn step(&mut self) {
         if let Some(test) = self.pending.front_mut() {
             test.evaluation.step();
         }

@@ -100,7 +100,7 @@ pub struct Evaluation {
 }
 
 impl Evaluation {
-    pub fn new(brief: &'static Brief, design: Design) -> Evaluation {
+    pub(crate) fn new(brief: &'static Brief, design: Design) -> Evaluation {
         let results = vec![AttackResult::default(); brief.attacks.len()];
         Evaluation {
             brief,
@@ -115,7 +115,7 @@ impl Evaluation {
     }
 
     /// Creates an evaluation that only finds out whether the design survives.
-    pub fn quick(brief: &'static Brief, design: Design) -> Evaluation {
+    pub(crate) fn quick(brief: &'static Brief, design: Design) -> Evaluation {
         Evaluation { stops_early: true, ..Evaluation::new(brief, design) }
     }
 
@@ -133,7 +133,7 @@ impl Evaluation {
         Evaluation { results, only_requirement, ..Evaluation::new(brief, design) }
     }
 
-    pub fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.current_attack().is_none()
     }
 
@@ -178,7 +178,7 @@ impl Evaluation {
     }
 
     /// Simulates one `STEP` of the current run, and records the result if the run has ended.
-    pub fn step(&mut self) {
+    pub(crate) fn step(&mut self) {
         let Some(index) = self.current_attack() else { return };
         let brief = self.brief;
         let attack = &brief.attacks[index];

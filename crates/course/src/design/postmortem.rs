@@ -75,7 +75,12 @@ pub struct Postmortem {
 }
 
 impl Postmortem {
-    pub fn new(brief: &'static Brief, design: Design, attack: usize, defeat: Defeat) -> Postmortem {
+    pub(crate) fn new(
+        brief: &'static Brief,
+        design: Design,
+        attack: usize,
+        defeat: Defeat,
+    ) -> Postmortem {
         let session = Session::new(brief.scenario(&design, &brief.attacks[attack]), defeat.seed);
         let repaired =
             brief.design(brief.solution.split(' ')).expect("a test reads every solution");
@@ -92,7 +97,7 @@ impl Postmortem {
         }
     }
 
-    pub const fn is_complete(&self) -> bool {
+    pub(crate) const fn is_complete(&self) -> bool {
         matches!(self.stage, Stage::Done)
     }
 
@@ -108,7 +113,7 @@ impl Postmortem {
         self.suspects.iter().filter(|loss| self.changed_options().contains(&loss.option))
     }
 
-    pub fn step(&mut self) {
+    pub(crate) fn step(&mut self) {
         match &mut self.stage {
             Stage::Running => {
                 let has_arrived = self.session.advance_to(self.defeat.at, EVENTS_PER_STEP);

@@ -72,7 +72,7 @@ pub enum Symptom {
 
 impl Symptom {
     /// Returns whether it can explain a violation of safety. The others explain delays and outages.
-    pub const fn explains_safety_violation(self) -> bool {
+    pub(crate) const fn explains_safety_violation(self) -> bool {
         matches!(
             self,
             Symptom::UnsyncedFrom(_)

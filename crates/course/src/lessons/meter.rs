@@ -63,18 +63,18 @@ impl Count {
 impl Meter {
     /// Records that `done` of `total` beats have been replayed.
     /// Also clears the count of simulated time, which is per beat.
-    pub fn count_beats(&self, done: usize, total: usize) {
+    pub(crate) fn count_beats(&self, done: usize, total: usize) {
         self.readings.beats.set(done as u64, total as u64);
         self.expect_time(Span::ZERO);
     }
 
     /// Sets the total time that the runs are about to simulate.
-    pub fn expect_time(&self, total: Span) {
+    pub(crate) fn expect_time(&self, total: Span) {
         self.readings.time.set(0, total.0);
     }
 
     /// Adds to the time that has been simulated.
-    pub fn count_time(&self, simulated: Span) {
+    pub(crate) fn count_time(&self, simulated: Span) {
         self.readings.time.done.fetch_add(simulated.0, Relaxed);
     }
 

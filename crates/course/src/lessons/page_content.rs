@@ -169,7 +169,7 @@ pub enum OptionState {
 impl OptionState {
     /// Returns the text shown next to an answer option, such as "your answer". It is empty for
     /// `Open` and `Other`.
-    pub const fn label(self) -> &'static str {
+    pub(crate) const fn label(self) -> &'static str {
         match self {
             OptionState::Open | OptionState::Other => "",
             OptionState::Chosen => "your answer",
@@ -272,21 +272,12 @@ impl Lane {
 /// run.
 pub const FREE_PLAY: &str = "free play";
 /// The confidence prompt that follows an answer.
-pub const HOW_SURE: &str = "How sure are you? 1 a guess, 2 fairly sure, 3 certain";
+pub(crate) const HOW_SURE: &str = "How sure are you? 1 a guess, 2 fairly sure, 3 certain";
 /// The prompt that asks learners to justify their answer. It may follow the confidence prompt.
 pub const WHY: &str = "Why? Type one line, or leave it empty.";
 /// The text shown on a run's timeline if the event that the exercise looks for has not occurred in
 /// that run.
 pub const NONE_SO_FAR: &str = "none so far";
-
-/// Returns a label that says whether the prediction matched the outcome.
-pub const fn agreement(agree: Option<bool>) -> &'static str {
-    match agree {
-        Some(true) => "(they agree)",
-        Some(false) => "(they differ)",
-        None => "(no prediction was made)",
-    }
-}
 
 /// Returns the label for a confidence level.
 pub const fn sureness(confidence: u8) -> &'static str {

@@ -40,7 +40,7 @@ impl Class {
         Class::ALL.into_iter().find(|class| class.digit() == digit)
     }
 
-    pub fn from_id(id: &str) -> Option<Class> {
+    pub(crate) fn from_id(id: &str) -> Option<Class> {
         Class::ALL.into_iter().find(|class| class.id() == id)
     }
 

@@ -271,7 +271,7 @@ impl Debrief {
 }
 
 impl Comparison {
-    pub fn learner_flaws(&self) -> Option<&[Flaw]> {
+    pub(crate) fn learner_flaws(&self) -> Option<&[Flaw]> {
         self.learner.map(|index| &self.flaws[index][..])
     }
 

@@ -49,11 +49,11 @@ pub enum Lead {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Solution {
-    pub findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
     /// The leads that were followed, in order.
-    pub leads: Vec<Lead>,
+    pub(crate) leads: Vec<Lead>,
     /// The probes that were run, in order.
-    pub probes: Vec<Probe>,
+    pub(crate) probes: Vec<Probe>,
 }
 
 struct Procedure<'a> {
@@ -63,7 +63,7 @@ struct Procedure<'a> {
 }
 
 /// Looks for `fault_count` faults. The learner is also told how many there are.
-pub fn solve(telemetry: &Telemetry, prober: &dyn Prober, fault_count: usize) -> Solution {
+pub(crate) fn solve(telemetry: &Telemetry, prober: &dyn Prober, fault_count: usize) -> Solution {
     let mut procedure = Procedure { telemetry, prober, solution: Solution::default() };
     let checklist = [
         Procedure::check_load,

@@ -17,7 +17,7 @@ pub(super) const FAST_MAX: Span = Span::millis(100);
 pub(super) const SLOW_FSYNC: Span = Span::millis(50);
 
 /// Runs probes, and gives no other access to the run.
-pub trait Prober {
+pub(crate) trait Prober {
     fn ping(&self, node: Node) -> Pings;
     fn ping_from_peers(&self, node: Node) -> Vec<PeerPings>;
     fn send_requests(&self, node: Node) -> Responses;
@@ -146,7 +146,7 @@ pub struct Exclusion {
 
 /// The results of every probe of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Examination {
+pub(crate) struct Examination {
     node: Node,
     pings: Pings,
     peer_pings: Vec<PeerPings>,
@@ -154,7 +154,7 @@ pub struct Examination {
 }
 
 impl Examination {
-    pub fn of(node: Node, prober: &dyn Prober) -> Examination {
+    pub(crate) fn of(node: Node, prober: &dyn Prober) -> Examination {
         Examination {
             node,
             pings: prober.ping(node),
@@ -164,13 +164,13 @@ impl Examination {
     }
 
     /// Returns whether the node looks healthy to anything that only pings it.
-    pub fn looks_healthy(&self, telemetry: &Telemetry) -> bool {
+    pub(crate) fn looks_healthy(&self, telemetry: &Telemetry) -> bool {
         telemetry.node(self.node).checks.missed() < MISSES_MIN
             && self.pings.median.is_some_and(|median| median <= FAST_MAX)
     }
 
     /// Lists what this examination and the dashboard rule out for the fault in `finding`.
-    pub fn exclusions(
+    pub(crate) fn exclusions(
         &self,
         finding: &Finding,
         telemetry: &Telemetry,

@@ -60,13 +60,13 @@ impl Dashboard {
     }
 
     /// Returns whether waiting is possible: steps are left, or a repair has yet to show its effect.
-    pub fn can_wait(&self) -> bool {
+    pub(crate) fn can_wait(&self) -> bool {
         let is_repair_pending = mitigation::completed_at(&self.actions)
             .is_some_and(|at| self.telemetry.now < at + PROBE_TIME);
         self.steps_left > 0 || (self.is_ongoing() && is_repair_pending)
     }
 
-    pub fn is_rebuilding(&self, node: Node) -> bool {
+    pub(crate) fn is_rebuilding(&self, node: Node) -> bool {
         self.actions.iter().any(|timed| {
             timed.action == Action::Replace(node) && self.telemetry.now < timed.completed_at()
         })

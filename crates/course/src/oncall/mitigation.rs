@@ -24,7 +24,7 @@ pub struct TimedAction {
 
 impl TimedAction {
     /// Returns when the action has had its effect.
-    pub fn completed_at(self) -> Instant {
+    pub(crate) fn completed_at(self) -> Instant {
         self.at + self.action.duration()
     }
 }
@@ -103,18 +103,18 @@ pub fn includes(plan: &[TimedAction], wanted: Action) -> bool {
 }
 
 /// Returns when every action of `plan` has had its effect.
-pub fn completed_at(plan: &[TimedAction]) -> Option<Instant> {
+pub(crate) fn completed_at(plan: &[TimedAction]) -> Option<Instant> {
     plan.iter().map(|timed| timed.completed_at()).max()
 }
 
 /// Returns whether `plan` leaves the node out of service.
-pub fn is_removed(plan: &[TimedAction], node: Node) -> bool {
+pub(crate) fn is_removed(plan: &[TimedAction], node: Node) -> bool {
     let latest = plan.iter().rfind(|timed| timed.action.node() == Some(node));
     latest.is_some_and(|timed| matches!(timed.action, Action::Remove(_)))
 }
 
 /// Returns whether an action of `plan` keeps the node stopped at `now`.
-pub fn is_stopped(plan: &[TimedAction], node: Node, now: Instant) -> bool {
+pub(crate) fn is_stopped(plan: &[TimedAction], node: Node, now: Instant) -> bool {
     let latest = plan.iter().rfind(|timed| timed.action.node() == Some(node));
     latest.is_some_and(|timed| timed.action == Action::Remove(node) || now < timed.completed_at())
 }

@@ -46,7 +46,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// Reruns a case with `situation`, which is its own or one that looks the same.
-    pub fn of(case: &Case, situation: &Situation, plan: Plan) -> Outcome {
+    pub(crate) fn of(case: &Case, situation: &Situation, plan: Plan) -> Outcome {
         // The learner arrives one window after the first alert.
         let paged_at = before(case.arrival.now, WINDOW);
         let end = paged_at + INCIDENT_LENGTH;
@@ -70,7 +70,7 @@ impl Outcome {
     }
 
     /// Combines the reruns of one response, of which the first has the real faults.
-    pub fn mean(reruns: &[&Outcome]) -> Outcome {
+    pub(crate) fn mean(reruns: &[&Outcome]) -> Outcome {
         let count = reruns.len() as u32;
         Outcome {
             during: reruns.iter().map(|rerun| rerun.during).sum::<u32>() / count,

@@ -4,7 +4,7 @@ use faultlab_lab::{Scenario, read_scenario};
 use faultlab_sim::{Address, Span};
 
 /// The latency above which a request is slow.
-pub const SLO: Span = Span::millis(250);
+pub(crate) const SLO: Span = Span::millis(250);
 /// The requests per second that clients normally send to either system.
 pub const USUAL_RATE: u32 = 40;
 /// The software version of the nodes that lack the latest deploy, and of those that have it.
@@ -12,7 +12,7 @@ pub const OLD_VERSION: &str = "1.0";
 pub const NEW_VERSION: &str = "1.1";
 
 /// The replicas that the store needs to commit: a majority.
-pub const QUORUM: usize = STORE.len() / 2 + 1;
+pub(crate) const QUORUM: usize = STORE.len() / 2 + 1;
 
 /// The nodes of each system, in the order of their addresses.
 const STORE: [NodeInfo; 5] = [
@@ -31,7 +31,7 @@ const SERVICES: [NodeInfo; 6] = [
     NodeInfo { name: "db.2", zone: "b" },
 ];
 /// The zones that have more than one node, in either system.
-pub const LARGE_ZONES: [&str; 2] = ["a", "b"];
+pub(crate) const LARGE_ZONES: [&str; 2] = ["a", "b"];
 
 struct NodeInfo {
     name: &'static str,
@@ -48,7 +48,7 @@ impl Node {
     }
 
     /// Returns the node that has this address. A client or a monitor is not a node.
-    pub fn at(address: Address) -> Option<Node> {
+    pub(crate) fn at(address: Address) -> Option<Node> {
         address.is_node().then(|| Node(address.index()))
     }
 }
@@ -85,12 +85,12 @@ impl System {
         self.layout()[node.0].zone
     }
 
-    pub fn nodes_in(self, zone: &str) -> Vec<Node> {
+    pub(crate) fn nodes_in(self, zone: &str) -> Vec<Node> {
         self.nodes().filter(|node| self.zone(*node) == zone).collect()
     }
 
     /// Returns how many services a request passes before it reaches this node.
-    pub const fn depth(self, node: Node) -> usize {
+    pub(crate) const fn depth(self, node: Node) -> usize {
         match self {
             System::Store => 0,
             // The rows have the two instances of `web`, then of `api`, and then of `db`.
@@ -105,7 +105,7 @@ impl System {
     }
 
     /// Returns how many of a node's peers must work for the system to do without that node.
-    pub const fn peers_needed(self) -> usize {
+    pub(crate) const fn peers_needed(self) -> usize {
         match self {
             System::Store => QUORUM,
             System::Services => 1,
@@ -114,13 +114,13 @@ impl System {
 
     /// Returns whether the node counts as storing data. An instance of `db` does, although the
     /// simulation gives it none.
-    pub const fn has_data(self, node: Node) -> bool {
+    pub(crate) const fn has_data(self, node: Node) -> bool {
         const DB_DEPTH: usize = 2;
         matches!(self, System::Store) || self.depth(node) == DB_DEPTH
     }
 
     /// Returns the system without faults.
-    pub fn scenario(self) -> Scenario {
+    pub(crate) fn scenario(self) -> Scenario {
         let text = match self {
             System::Store => faultlab_assets::ON_CALL_STORE,
             System::Services => faultlab_assets::ON_CALL_SERVICES,

@@ -5,7 +5,7 @@ use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of votes for an answer: more than any hall has seats.
-pub const VOTES_MAX: u32 = 100_000;
+pub(crate) const VOTES_MAX: u32 = 100_000;
 
 /// The number of votes for each answer to a question.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

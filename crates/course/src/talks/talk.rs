@@ -90,7 +90,7 @@ pub struct Excerpt {
     /// The simulated time at which the excerpt starts.
     pub at: Span,
     /// The simulated time at which the run pauses. Defaults to `at`.
-    pub until: Option<Span>,
+    pub(crate) until: Option<Span>,
     /// Commands to apply at `at`. That is a simulated time, so the result does not depend on when
     /// the speaker presses a key.
     pub actions: Vec<RunCommand>,
@@ -184,7 +184,7 @@ impl Answer {
 
 impl Question {
     /// Returns the index of the correct answer.
-    pub fn right(&self) -> Option<usize> {
+    pub(crate) fn right(&self) -> Option<usize> {
         self.answers.iter().position(Answer::is_right)
     }
 }

@@ -15,12 +15,12 @@ use faultlab_sim::Span;
 use super::{Answer, Question, Talk, validate_excerpts};
 
 /// Maximum number of slides in a talk: more than fit in an hour.
-pub const SLIDES_MAX: usize = 60;
+pub(crate) const SLIDES_MAX: usize = 60;
 /// Maximum number of answers to a question, so that audience members can vote by holding up
 /// fingers.
-pub const ANSWERS_MAX: usize = 4;
+pub(crate) const ANSWERS_MAX: usize = 4;
 /// Maximum speaking time for a slide.
-pub const SPEAKING_TIME_MAX: Span = Span::secs(3_600);
+pub(crate) const SPEAKING_TIME_MAX: Span = Span::secs(3_600);
 
 /// Fails with the first problem in a talk.
 pub(super) fn check_talk(talk: &Talk) -> Checked {

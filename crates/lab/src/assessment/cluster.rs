@@ -46,7 +46,7 @@ pub struct Voting {
     pub voters: Vec<Address>,
     pub needed: usize,
     /// Number of voters that may crash. Reads and elections can need more voters than writes do.
-    pub tolerated: usize,
+    pub(crate) tolerated: usize,
     /// Number of voters that are neither crashed nor paused.
     pub running: usize,
 }

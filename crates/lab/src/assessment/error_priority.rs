@@ -39,7 +39,11 @@ pub(super) enum Priority {
 impl Priority {
     /// Rates an error during `fault`. `has_violation` says that clients have seen a safety
     /// violation.
-    pub fn of(error: &Error<'_>, fault: Option<&AssessedFault>, has_violation: bool) -> Priority {
+    pub(crate) fn of(
+        error: &Error<'_>,
+        fault: Option<&AssessedFault>,
+        has_violation: bool,
+    ) -> Priority {
         let is_load = fault.is_some_and(|fault| fault.effect == FaultEffect::ExtraLoad);
         match &error.kind {
             ErrorKind::LostState(..) if has_violation => Priority::WipedDiskWithViolation,

@@ -32,7 +32,7 @@ pub struct AssessedFault {
     pub activated: Option<TracePoint>,
     pub healed: Option<Instant>,
     /// For a memory leak, the time at which it crashed its node.
-    pub exhausted: Option<Instant>,
+    pub(crate) exhausted: Option<Instant>,
     /// The first time that the fault was noticed in each way, oldest first. Faulty nodes are not
     /// counted as observers.
     pub notices: Vec<Noticed>,

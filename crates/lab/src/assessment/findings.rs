@@ -26,7 +26,7 @@ impl Episode<'_> {
     /// when the node is simply crashed, paused, partitioned or just recovering. A gray failure at a
     /// service instance that no fault has targeted counts too. That is checked for the time of the
     /// finding and, if the finding is still open, for the present.
-    pub fn is_plain_outage(&self, session: &Session) -> bool {
+    pub(crate) fn is_plain_outage(&self, session: &Session) -> bool {
         if !properties::is(self.finding, &[&gray_failure::KIND, &false_alarm::KIND]) {
             return false;
         }
@@ -48,7 +48,7 @@ pub(super) struct Findings<'a> {
 }
 
 impl<'a> Findings<'a> {
-    pub fn of(session: &'a Session) -> Findings<'a> {
+    pub(crate) fn of(session: &'a Session) -> Findings<'a> {
         let mut findings = Findings::default();
         // The index of each episode that has not ended, by its subject and property.
         let mut open: BTreeMap<(Subject, &str), usize> = BTreeMap::new();
@@ -78,7 +78,7 @@ impl<'a> Findings<'a> {
     }
 
     /// Iterates over the episodes that had not ended before `start`.
-    pub fn since(&self, start: Instant) -> impl Iterator<Item = Episode<'a>> {
+    pub(crate) fn since(&self, start: Instant) -> impl Iterator<Item = Episode<'a>> {
         let episodes = self.episodes.iter().copied();
         episodes.filter(move |episode| episode.ended.is_none_or(|end| end >= start))
     }

@@ -63,7 +63,7 @@ use crate::trace_queries::service_traffic::Flow;
 use crate::{FaultStatus, Session};
 
 /// The length of the period that is assessed until the first fault is injected.
-pub const RECENT_WINDOW: Span = Span::secs(5);
+pub(crate) const RECENT_WINDOW: Span = Span::secs(5);
 
 /// What is true of a run at its current position.
 #[derive(Debug)]

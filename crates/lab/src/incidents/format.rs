@@ -78,7 +78,7 @@ pub struct Incident {
     /// The events of the recovery. Unlike the events in `cascade`, they are not classified as
     /// faults, errors or failures.
     #[serde(default)]
-    pub recovery: Vec<Step>,
+    pub(crate) recovery: Vec<Step>,
     /// The name of a secondary source, such as an article, that also describes the outage. The
     /// `told_as` field of each timeline event gives that source's version of the event.
     #[serde(default)]
@@ -96,10 +96,10 @@ pub struct Incident {
     /// Groups of what-ifs (hypothetical changes to the scenario), listed by name. `faultlab
     /// experiment` applies each group together, as well as each what-if alone.
     #[serde(default)]
-    pub combinations: Vec<Vec<String>>,
+    pub(crate) combinations: Vec<Vec<String>>,
     /// What the user can do about the outage. The first that is possible applies.
     #[serde(default)]
-    pub repairs: Vec<Repair>,
+    pub(crate) repairs: Vec<Repair>,
     /// Why no repair is possible, at the times when none is.
     #[serde(default)]
     pub no_repair: Vec<Case>,
@@ -112,10 +112,10 @@ pub struct Incident {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Repair {
-    pub when: Condition,
+    pub(crate) when: Condition,
     /// An imperative of a few words, in lower case.
     pub does: String,
-    pub by: Means,
+    pub(crate) by: Means,
     /// The name of the figure by which the run is compared with the baseline.
     pub figure: String,
     /// What the result assumes.
@@ -125,7 +125,7 @@ pub struct Repair {
 
 /// How a repair changes the scenario.
 #[derive(Debug, Deserialize)]
-pub enum Means {
+pub(crate) enum Means {
     /// Undoes the command of this service.
     Undo(String),
     /// Ends the scenario's fault with this id.
@@ -197,7 +197,7 @@ pub struct Opening {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TourStop {
-    pub says: String,
+    pub(crate) says: String,
     /// The labels of the map that it is about.
     #[serde(default)]
     pub shows: Vec<String>,
@@ -212,8 +212,8 @@ pub struct TourStop {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Supposition {
-    pub set: String,
-    pub at: Time,
+    pub(crate) set: String,
+    pub(crate) at: Time,
     #[serde(skip)]
     pub(super) run: OnceLock<IncidentRun>,
 }
@@ -235,19 +235,19 @@ pub struct Fate {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Gauge {
-    pub label: String,
-    pub is: Measure,
+    pub(crate) label: String,
+    pub(crate) is: Measure,
     /// The number of simulated seconds over which a rate is averaged.
     #[serde(default = "one")]
-    pub over: usize,
+    pub(crate) over: usize,
     /// For a load, the number of seconds over which requests are averaged. An attempt can belong to
     /// a request that began long before it.
     #[serde(default)]
-    pub requests_over: Option<usize>,
+    pub(crate) requests_over: Option<usize>,
     /// A scale factor for counts: how many real items (such as servers) one simulated item
     /// represents.
     #[serde(default = "one")]
-    pub each: usize,
+    pub(crate) each: usize,
 }
 
 const fn one() -> usize {
@@ -256,7 +256,7 @@ const fn one() -> usize {
 
 /// What a gauge measures. The strings are names of services.
 #[derive(Debug, Deserialize)]
-pub enum Measure {
+pub(crate) enum Measure {
     /// The fraction of a client's requests that succeed without a retry.
     Served(String),
     /// The fraction of attempts by a client (the first name) that get a response from a dependency
@@ -486,7 +486,7 @@ pub struct DocumentedTime {
     /// The tolerance in minutes: how far the event's simulated time may be from its documented
     /// time.
     #[serde(default)]
-    pub within: u32,
+    pub(crate) within: u32,
 }
 
 /// How a secondary source describes an event of the outage, and how the primary sources differ from
@@ -495,7 +495,7 @@ pub struct DocumentedTime {
 #[serde(deny_unknown_fields)]
 pub struct Retelling {
     #[serde(default)]
-    pub class: Option<Class>,
+    pub(crate) class: Option<Class>,
     pub says: String,
     /// How the primary sources differ.
     pub but: String,
@@ -610,7 +610,7 @@ pub struct WhatIf {
     pub name: String,
     /// The display name, if it differs from `name`.
     #[serde(default)]
-    pub title: Option<String>,
+    pub(crate) title: Option<String>,
     pub says: String,
     pub set: String,
     /// Whether the incident screen suggests this what-if (a hypothetical change to the scenario) to
@@ -623,7 +623,7 @@ pub struct WhatIf {
     pub proposed_by: Option<String>,
     /// The values that the author chose to simulate the change.
     #[serde(default)]
-    pub assumes: Option<String>,
+    pub(crate) assumes: Option<String>,
     #[serde(default)]
     pub result: Option<StatedResult>,
 }
@@ -633,5 +633,5 @@ pub struct WhatIf {
 #[serde(deny_unknown_fields)]
 pub struct StatedResult {
     pub says: String,
-    pub tests: Vec<Test>,
+    pub(crate) tests: Vec<Test>,
 }

@@ -25,7 +25,7 @@ struct Ratio {
 
 impl GaugeReader<'_> {
     /// Computes the value of the gauge at every sample.
-    pub fn series(&self) -> Vec<f64> {
+    pub(crate) fn series(&self) -> Vec<f64> {
         match &self.gauge.is {
             Measure::Served(client) => self.ratios(client, &|client| Ratio {
                 part: client.succeeded,

@@ -28,7 +28,7 @@ pub enum Obstacle {
 impl Repair {
     /// Returns the scenario with this repair made at `at`. Returns `None` if there is nothing to
     /// repair at that time, or if the result is invalid.
-    pub fn apply(&self, scenario: &Scenario, at: Instant) -> Option<Scenario> {
+    pub(crate) fn apply(&self, scenario: &Scenario, at: Instant) -> Option<Scenario> {
         let at = Span(at.0);
         // Drop the expected verdicts and the `faultlab matrix` cell, which describe the original.
         let mut changed = Scenario { cell: None, expect: Vec::new(), ..scenario.clone() };

@@ -93,10 +93,10 @@ impl fmt::Display for Time {
 #[serde(deny_unknown_fields)]
 pub struct Clock {
     /// The date on which the incident began. Later days have dates if it is in `DATE_FORMATS`.
-    pub date: String,
+    pub(crate) date: String,
     pub starts: Time,
     /// How much time of the real incident one simulated second represents, at the start of the run.
-    pub second_is: Span,
+    pub(crate) second_is: Span,
     /// The later periods of the incident, each with its own ratio of real to simulated time. They
     /// let one run cover both phases that took seconds and phases that took hours.
     #[serde(default)]
@@ -108,8 +108,8 @@ pub struct Clock {
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Stretch {
-    pub from: Time,
-    pub second_is: Span,
+    pub(crate) from: Time,
+    pub(crate) second_is: Span,
 }
 
 /// A period with a constant time scale.
@@ -182,7 +182,7 @@ impl Clock {
     }
 
     /// Returns how many seconds of the real incident pass between this sample and the next.
-    pub fn seconds_per_sample(&self, sample: usize) -> u64 {
+    pub(crate) fn seconds_per_sample(&self, sample: usize) -> u64 {
         self.scale_at(sample).seconds_per_sample
     }
 
@@ -233,7 +233,7 @@ impl Clock {
 
     /// Returns how many minutes of the real incident pass between the samples at indices `from` and
     /// `to`.
-    pub fn minutes_between(&self, from: usize, to: usize) -> f64 {
+    pub(crate) fn minutes_between(&self, from: usize, to: usize) -> f64 {
         (self.time(to).0 - self.time(from).0) as f64 / 60.0
     }
 

@@ -54,7 +54,7 @@ impl Rerun {
     }
 
     /// Returns the measurements so far.
-    pub fn so_far(&self) -> IncidentRun {
+    pub(crate) fn so_far(&self) -> IncidentRun {
         IncidentRun::new(self.incident, &self.scenario, self.meter.samples_until(self.now))
     }
 

@@ -23,7 +23,7 @@ pub(super) struct Source<'a> {
 
 impl Source<'_> {
     /// Returns the bare value that the token `at` is part of.
-    pub fn bare_value(&self, at: usize) -> Option<BareValue> {
+    pub(crate) fn bare_value(&self, at: usize) -> Option<BareValue> {
         // An error at the end of the file has no token.
         self.tokens.get(at)?;
         if let Some(tokens) = self.field_value_before(at)
@@ -43,12 +43,12 @@ impl Source<'_> {
     }
 
     /// Returns the text of some tokens, with the gaps between them.
-    pub fn text_of(&self, tokens: &Range<usize>) -> &str {
+    pub(crate) fn text_of(&self, tokens: &Range<usize>) -> &str {
         &self.text[self.tokens[tokens.start].range.start..self.tokens[tokens.end - 1].range.end]
     }
 
     /// Returns whether two of the tokens look like two items that lack a comma, as in `[1s 2s]`.
-    pub fn has_adjacent_numbers(&self, tokens: &Range<usize>) -> bool {
+    pub(crate) fn has_adjacent_numbers(&self, tokens: &Range<usize>) -> bool {
         let is_number = |token: &Token| {
             let text = &self.text[token.range.clone()];
             text.starts_with(|c: char| c.is_ascii_digit()) && !text.ends_with('.')
@@ -57,7 +57,7 @@ impl Source<'_> {
     }
 
     /// Returns whether the tokens have two words in a row, other than in `1 ms to 2 ms`.
-    pub fn is_prose(&self, tokens: &Range<usize>) -> bool {
+    pub(crate) fn is_prose(&self, tokens: &Range<usize>) -> bool {
         let is_word = |token: &Token| {
             token.kind == Kind::Word && !self.text[token.range.clone()].eq_ignore_ascii_case("to")
         };

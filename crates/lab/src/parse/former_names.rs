@@ -71,18 +71,18 @@ const RENAMED: &[Renamed] = &[
 ];
 
 /// Returns whether `name` is the former name of a field or variant of the type `owner`.
-pub fn is_former_name(owner: &str, name: &str) -> bool {
+pub(crate) fn is_former_name(owner: &str, name: &str) -> bool {
     RENAMED.iter().any(|renamed| renamed.owner == owner && renamed.former == name)
 }
 
 /// Lists the former names of the fields called `current`. Types may differ in theirs: `depends_on`
 /// was `needs` in a service, and `asks` in a health check.
-pub fn of(current: &str) -> impl Iterator<Item = &'static str> {
+pub(crate) fn of(current: &str) -> impl Iterator<Item = &'static str> {
     RENAMED.iter().filter(move |renamed| renamed.current == current).map(|renamed| renamed.former)
 }
 
 /// Returns whether `written` is a former name of the field `current`.
-pub fn is_alias_of(written: &str, current: &str) -> bool {
+pub(crate) fn is_alias_of(written: &str, current: &str) -> bool {
     of(current).any(|former| same_name(former, written))
 }
 

@@ -138,7 +138,7 @@ pub(super) fn read_part<T: DeserializeOwned>(
 }
 
 /// Like `read_ron`, for a text that is not a file, so that its error has no location.
-pub fn read_value<T: DeserializeOwned>(text: &str) -> Result<T, Wording> {
+pub(crate) fn read_value<T: DeserializeOwned>(text: &str) -> Result<T, Wording> {
     parse(text, text).map_err(|diagnostic| printable(&diagnostic.wording))
 }
 

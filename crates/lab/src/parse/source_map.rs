@@ -15,7 +15,7 @@ use super::former_names;
 use super::translate_ron_errors::same_name;
 
 /// Maximum nesting depth. The parser rejects deeper values.
-pub const DEPTH_MAX: usize = 64;
+pub(crate) const DEPTH_MAX: usize = 64;
 /// The prefix of a raw identifier: `r#nodes` is the same name as `nodes`.
 const RAW_PREFIX: &str = "r#";
 
@@ -85,7 +85,7 @@ pub fn token_at(text: &str, offset: usize) -> Range<usize> {
 }
 
 /// Returns the range of the first bracket that is nested deeper than `DEPTH_MAX`, if any.
-pub fn too_deep(text: &str) -> Option<Range<usize>> {
+pub(crate) fn too_deep(text: &str) -> Option<Range<usize>> {
     let mut depth = 0_usize;
     for token in tokens(text) {
         match token.kind {
@@ -101,7 +101,7 @@ pub fn too_deep(text: &str) -> Option<Range<usize>> {
 }
 
 /// Replaces the bytes selected by `is_blanked` with spaces, preserving offsets and line numbers.
-pub fn blank_out(text: &str, is_blanked: impl Fn(usize) -> bool) -> String {
+pub(crate) fn blank_out(text: &str, is_blanked: impl Fn(usize) -> bool) -> String {
     let mut result = String::with_capacity(text.len());
     for (offset, c) in text.char_indices() {
         if is_blanked(offset) && c != '\n' {
@@ -127,7 +127,7 @@ pub fn offset(text: &str, line: usize, column: usize) -> usize {
 }
 
 /// Returns the line and column of a byte offset, both counted from 1, columns in characters.
-pub fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
+pub(crate) fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
     let before = &text[..text.floor_char_boundary(offset)];
     let line = before.matches('\n').count() + 1;
     let start = before.rfind('\n').map_or(0, |at| at + 1);
@@ -160,8 +160,8 @@ pub fn has_field(text: &str, name: &'static str) -> bool {
 /// The byte ranges of a field in a RON text.
 pub struct FieldRanges {
     /// The whole field, with its name and trailing comma.
-    pub field: Range<usize>,
-    pub value: Range<usize>,
+    pub(crate) field: Range<usize>,
+    pub(crate) value: Range<usize>,
 }
 
 /// Locates the field `name` of the top-level RON value.
@@ -183,7 +183,7 @@ pub fn locate_field(text: &str, name: &'static str) -> Option<FieldRanges> {
 }
 
 /// Returns the index of the first token after the value that starts at the token `start`.
-pub fn skip_value(tokens: &[Token], start: usize) -> usize {
+pub(crate) fn skip_value(tokens: &[Token], start: usize) -> usize {
     let mut depth = 0_usize;
     let mut at = start;
     while let Some(token) = tokens.get(at) {

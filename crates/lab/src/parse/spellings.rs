@@ -18,7 +18,7 @@ pub(super) fn is_quantity(text: &str) -> bool {
 
 /// Returns whether the text after a comma belongs to the value before it, as in `0,5` and `n1, n2`.
 /// No field or setting has a name of this kind.
-pub fn continues_value(text: &str) -> bool {
+pub(crate) fn continues_value(text: &str) -> bool {
     is_quantity(text) || addresses(text).is_some()
 }
 

@@ -11,7 +11,7 @@ use ron::Error;
 use super::former_names;
 
 /// The "expected …" part of the error message for a value that should have been a string.
-pub const EXPECTED_STRING: &str = "text in quotes";
+pub(crate) const EXPECTED_STRING: &str = "text in quotes";
 
 /// The names that a `#![enable(…)]` header accepts.
 const EXTENSIONS: [&str; 4] =
@@ -37,7 +37,7 @@ impl Wording {
 
 /// Returns whether a RON parse error is about the token just before the parser's position, rather
 /// than the token after it.
-pub fn is_about_what_was_read(error: &Error) -> bool {
+pub(crate) fn is_about_what_was_read(error: &Error) -> bool {
     matches!(
         error,
         Error::Message(_)
@@ -54,7 +54,7 @@ pub fn is_about_what_was_read(error: &Error) -> bool {
 }
 
 /// Converts a deserializer error to a diagnostic.
-pub fn to_diagnostic(error: &Error) -> Wording {
+pub(crate) fn to_diagnostic(error: &Error) -> Wording {
     match error {
         Error::NoSuchEnumVariant { expected, found, outer } => {
             unknown_name("choice", found, outer.as_deref(), expected)
@@ -247,7 +247,7 @@ fn closest_name<'a>(found: &str, known: &[&'a str]) -> Option<&'a str> {
 /// mechanism's correct name, or the field in which it is configured instead.
 ///
 /// A *switch* is a feature toggle that can change during a run.
-pub fn mechanism_hint(name: &str) -> Option<&'static str> {
+pub(crate) fn mechanism_hint(name: &str) -> Option<&'static str> {
     let plain: String = name.chars().filter(char::is_ascii_alphanumeric).collect();
     Some(match plain.to_ascii_lowercase().as_str() {
         "timeout" => "`workload: Register(timeout: …)` sets it; the switch is `timeout`",

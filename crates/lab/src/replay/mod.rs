@@ -39,7 +39,7 @@ pub const VERSION: u32 = token::VERSION;
 /// yet ensures that a forged replay terminates.
 pub const REPLAY_STEPS_MAX: u64 = 20_000_000;
 /// Maximum number of user commands in a replay.
-pub const COMMANDS_MAX: usize = 10_000;
+pub(crate) const COMMANDS_MAX: usize = 10_000;
 
 /// A saved run, from its start to the position at which it was saved.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

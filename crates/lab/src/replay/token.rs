@@ -23,14 +23,14 @@ use miniz_oxide::inflate::decompress_to_vec_with_limit;
 use crate::parse::source_map::is_quote;
 
 /// The format version of a token for a run without a script or manual actions.
-pub const VERSION: u32 = 3;
+pub(crate) const VERSION: u32 = 3;
 /// The format version for a run with a script or manual actions, which older releases would
 /// silently skip.
-pub const SCRIPTED_VERSION: u32 = 4;
+pub(crate) const SCRIPTED_VERSION: u32 = 4;
 /// Maximum length of a replay token in characters. It is more than anyone could practically paste.
-pub const TOKEN_CHARS_MAX: usize = 256 * 1024;
+pub(crate) const TOKEN_CHARS_MAX: usize = 256 * 1024;
 /// Maximum size of the decompressed data, the same as the file size limit.
-pub const DATA_BYTES_MAX: usize = 1 << 20;
+pub(crate) const DATA_BYTES_MAX: usize = 1 << 20;
 
 const PREFIX: &str = "FL";
 /// Size of the header field that holds the length of the deflated data.
@@ -243,7 +243,7 @@ fn checksum(bytes: &[u8]) -> u32 {
 }
 
 /// Hashes bytes. The result is the same on every platform and in every version.
-pub fn stable_hash(bytes: &[u8]) -> u64 {
+pub(crate) fn stable_hash(bytes: &[u8]) -> u64 {
     bytes.iter().fold(mix(bytes.len() as u64), |hash, byte| mix(hash ^ u64::from(*byte)))
 }
 

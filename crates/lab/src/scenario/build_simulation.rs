@@ -299,7 +299,7 @@ impl Scenario {
     }
 
     /// Returns the latency SLO, if the scenario is checked against one.
-    pub fn slo(&self) -> Option<Span> {
+    pub(crate) fn slo(&self) -> Option<Span> {
         checked_properties(self)
             .contains(&latency_slo::KIND.property)
             .then_some(self.bounds.on_time)
@@ -374,7 +374,7 @@ fn switch_changes(scenario: &Scenario) -> Vec<TimedInput> {
 
 /// Lists the switches (runtime feature toggles) that the scenario's protocol defines, without the
 /// simulator's generic ones such as checksums.
-pub fn own_switches(scenario: &Scenario) -> Vec<&'static str> {
+pub(crate) fn own_switches(scenario: &Scenario) -> Vec<&'static str> {
     let world = world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
     own_switches_in(&world.scene())
 }
@@ -459,7 +459,7 @@ pub fn hampers_disks(scenario: &Scenario) -> bool {
 }
 
 /// Builds the injection plan for a fault. `heal_after` overrides the fault's own duration.
-pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) -> Plan {
+pub(crate) fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) -> Plan {
     let mut plan =
         faults::plan(&resolve_service_graph::resolve_targets(scenario, fault), scenario.nodes);
     // A `OverrideSwitch` overrides a switch on some nodes. A file may call the switch by its

@@ -106,7 +106,7 @@ impl fmt::Debug for CustomProtocol {
 
 /// Builds the world and the oracles of a run, using `custom` instead of the scenario's protocol if
 /// it is given.
-pub fn world_and_oracles(
+pub(crate) fn world_and_oracles(
     scenario: &Scenario,
     custom: Option<&CustomProtocol>,
     seed: u64,

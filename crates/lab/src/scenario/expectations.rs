@@ -34,7 +34,7 @@ use crate::{WhatIf, read_ron};
 /// Returns the name by which a file should refer to a property: the guarantee's name if
 /// `is_guarantee` is set, and otherwise the violation's name. Returns the id instead if another
 /// property shares that name.
-pub fn file_name(id: &'static str, is_guarantee: bool) -> &'static str {
+pub(crate) fn file_name(id: &'static str, is_guarantee: bool) -> &'static str {
     let kind = if is_guarantee { NameKind::Guarantee } else { NameKind::Violation };
     let name = kind.select(&display_names::for_property(id));
     if property_id(name.to_owned(), kind) == id { name } else { id }
@@ -61,7 +61,7 @@ impl NameKind {
 /// scenario's hash.
 #[derive(Deserialize)]
 #[serde(rename = "Expectation")]
-pub enum Written {
+pub(crate) enum Written {
     Held(String),
     Violated(String),
     Stalled(String),
@@ -232,7 +232,7 @@ impl Expectation {
     /// Replaces an ambiguous name in this expectation with a property id. Several properties may
     /// share a violation name such as "stale read", so this picks the one that is listed in
     /// `checked`.
-    pub fn resolve(&mut self, checked: &[&str]) {
+    pub(crate) fn resolve(&mut self, checked: &[&str]) {
         let (Expectation::Held(name)
         | Expectation::Violated(name)
         | Expectation::Stalled(name)

@@ -67,14 +67,14 @@ mod optional_network {
     use super::NetworkSpec;
 
     #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
-    pub fn serialize<S: Serializer>(
+    pub(crate) fn serialize<S: Serializer>(
         value: &Option<NetworkSpec>,
         serializer: S,
     ) -> Result<S::Ok, S::Error> {
         value.clone().unwrap_or_default().serialize(serializer)
     }
 
-    pub fn deserialize<'de, D: Deserializer<'de>>(
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
         deserializer: D,
     ) -> Result<Option<NetworkSpec>, D::Error> {
         NetworkSpec::deserialize(deserializer).map(Some)

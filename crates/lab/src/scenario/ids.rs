@@ -6,7 +6,7 @@ use super::{builtin, revisions};
 
 /// One revision of a built-in scenario.
 #[derive(Clone, Copy, Debug)]
-pub struct Revision {
+pub(crate) struct Revision {
     pub name: &'static str,
     pub id: u64,
     /// The last release that had this revision, or `None` if it is the current one.
@@ -22,7 +22,7 @@ impl Revision {
     }
 
     /// Returns the text of the scenario's file.
-    pub fn text(self) -> Option<&'static str> {
+    pub(crate) fn text(self) -> Option<&'static str> {
         match self.last_release {
             Some(release) => revisions::find(self.name, release),
             None => builtin::find(self.name),
@@ -35,12 +35,12 @@ fn lines() -> impl Iterator<Item = &'static str> {
 }
 
 /// Lists the current and the former revisions of a scenario.
-pub fn revisions_of(name: &str) -> impl Iterator<Item = Revision> {
+pub(crate) fn revisions_of(name: &str) -> impl Iterator<Item = Revision> {
     lines().filter_map(Revision::parse).filter(move |revision| revision.name == name)
 }
 
 /// Returns the id of a scenario's current revision.
-pub fn current(name: &str) -> Option<u64> {
+pub(crate) fn current(name: &str) -> Option<u64> {
     revisions_of(name).find(|revision| revision.last_release.is_none()).map(|revision| revision.id)
 }
 

@@ -256,10 +256,10 @@ impl Default for NetworkSpec {
 #[serde(deny_unknown_fields, default)]
 pub struct DiskSpec {
     /// Time until a write is durable (fsync latency).
-    pub sync: LatencySpec,
+    pub(crate) sync: LatencySpec,
     /// The durability mode, which determines which writes a crash loses.
     #[serde(alias = "mood")]
-    pub durability: CrashDurability,
+    pub(crate) durability: CrashDurability,
 }
 
 impl Default for DiskSpec {
@@ -400,7 +400,7 @@ impl Expectation {
     }
 
     /// Returns the name of this `Expectation` variant, such as `Held`.
-    pub const fn name(&self) -> &'static str {
+    pub(crate) const fn name(&self) -> &'static str {
         match self {
             Expectation::Held(_) => "Held",
             Expectation::Violated(_) => "Violated",
@@ -475,7 +475,7 @@ impl Scenario {
 
     /// Returns whether the scenario is a graph of services that call each other, and not a cluster
     /// that runs a protocol.
-    pub const fn is_service_graph(&self) -> bool {
+    pub(crate) const fn is_service_graph(&self) -> bool {
         matches!(self.protocol, ProtocolSpec::Mesh(_))
     }
 

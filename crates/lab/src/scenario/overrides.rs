@@ -106,7 +106,7 @@ pub fn with_fault_id(scenario: &Scenario, path: &str) -> String {
 }
 
 /// Formats the current value of the first setting that `text` overrides: `api.db.pool = 10`.
-pub fn before(scenario: &Scenario, text: &str) -> String {
+pub(crate) fn before(scenario: &Scenario, text: &str) -> String {
     let path = settings(text).next().and_then(|first| first.split('=').next()).unwrap_or_default();
     let ron = scenario.to_ron();
     let tokenized = TokenizedScenario::new(&ron);

@@ -189,7 +189,11 @@ impl Scenario {
 ///
 /// # Errors
 /// Fails if `nodes` is omitted and the scenario is not a service graph.
-pub fn infer_node_count(scenario: &mut Scenario, name: &str, text: &str) -> Result<(), Report> {
+pub(crate) fn infer_node_count(
+    scenario: &mut Scenario,
+    name: &str,
+    text: &str,
+) -> Result<(), Report> {
     if scenario.nodes > 0 || source_map::has_field(text, "nodes") {
         return Ok(());
     }
@@ -284,7 +288,7 @@ fn first_unresolved_name(fault: &FaultSpec) -> Option<String> {
 
 /// Validates a service graph, and reports any error at the path of the offending value in the
 /// scenario file.
-pub fn validate_graph(spec: &MeshSpec) -> Checked {
+pub(crate) fn validate_graph(spec: &MeshSpec) -> Checked {
     let Err(InvalidGraph { path: segments, message, expected, unknown }) = spec.fits() else {
         return Ok(());
     };
@@ -304,7 +308,7 @@ pub fn validate_graph(spec: &MeshSpec) -> Checked {
 }
 
 /// Creates one client for each traffic source.
-pub fn users(graph: &ServiceGraph) -> Vec<Users> {
+pub(crate) fn users(graph: &ServiceGraph) -> Vec<Users> {
     let sources = graph.services.iter().filter(|part| part.is_traffic_source());
     sources.map(|source| client(graph, source)).collect()
 }

@@ -49,7 +49,7 @@ const WHAT_IFS_BEFORE_0_9: [(&str, &str, &str); 2] = [
 ];
 
 /// Returns the settings that a what-if had in a release, if they have changed since.
-pub fn former_what_if(incident: &str, what_if: &str, release: &str) -> Option<&'static str> {
+pub(crate) fn former_what_if(incident: &str, what_if: &str, release: &str) -> Option<&'static str> {
     let is_before_0_9 =
         releases().skip_while(|known| *known != "0.8.0").any(|known| known == release);
     let (.., settings) =
@@ -58,17 +58,17 @@ pub fn former_what_if(incident: &str, what_if: &str, release: &str) -> Option<&'
 }
 
 /// Lists the releases to which a name can be pinned.
-pub fn releases() -> impl Iterator<Item = &'static str> {
+pub(crate) fn releases() -> impl Iterator<Item = &'static str> {
     RELEASES.iter().map(|release| release.version)
 }
 
 /// Splits a scenario's name from the release to which it is pinned, if any.
-pub fn split(name: &str) -> (&str, Option<&str>) {
+pub(crate) fn split(name: &str) -> (&str, Option<&str>) {
     name.split_once('@').map_or((name, None), |(name, release)| (name, Some(release)))
 }
 
 /// Returns the text of a built-in scenario in a release, or `None` if either is unknown.
-pub fn find(name: &str, release: &str) -> Option<&'static str> {
+pub(crate) fn find(name: &str, release: &str) -> Option<&'static str> {
     let release = RELEASES.iter().find(|known| known.version == release)?;
     // If the scenario was replaced several times since the release, the release had the oldest of
     // those texts, which is the last.
@@ -111,7 +111,7 @@ fn references_to_changed(text: &str) -> Vec<Reference<'_>> {
 }
 
 /// Returns a file's text with each changed scenario pinned to a release.
-pub fn pin(text: &str, release: &str) -> String {
+pub(crate) fn pin(text: &str, release: &str) -> String {
     let mut pinned = text.to_owned();
     // Insert from the end, so that the remaining offsets stay valid.
     for reference in references_to_changed(text).into_iter().rev() {

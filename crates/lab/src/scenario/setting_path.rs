@@ -21,7 +21,7 @@ use crate::parse::{self, AcceptedFields, former_names};
 pub(super) const ROOT: usize = 0;
 
 /// The field that holds the dependencies of a service.
-pub const DEPENDENCIES: &str = "depends_on";
+pub(crate) const DEPENDENCIES: &str = "depends_on";
 
 /// Fields that a path may omit: `api.db` is `protocol.api.depends_on.db`, and `slow.by` is
 /// `faults.slow.fault.by`.
@@ -40,8 +40,8 @@ const OMITTABLE_FIELDS: [&str; 9] = [
 /// The RON text of a scenario and its tokens, used to find the value that a path such as
 /// `api.db.pool` refers to.
 pub struct TokenizedScenario<'a> {
-    pub text: &'a str,
-    pub tokens: Vec<Token>,
+    pub(crate) text: &'a str,
+    pub(crate) tokens: Vec<Token>,
 }
 
 /// A valid field that serialization omitted, because it has its default value.
@@ -72,7 +72,7 @@ impl<'a> TokenizedScenario<'a> {
     /// Like `enter`, for the first name of a path that has several, such as `service` in
     /// `service.time`. The value must have fields for the path to go on. So if `enter` finds one
     /// without any, the scenario's own field of that name is used instead, if there is one.
-    pub fn enter_group(&self, name: &str) -> Result<usize, Wording> {
+    pub(crate) fn enter_group(&self, name: &str) -> Result<usize, Wording> {
         let value = self.enter(ROOT, name)?;
         match self.field(ROOT, name) {
             Some(scenario_field) if self.fields(value).is_empty() => Ok(scenario_field),
@@ -85,17 +85,17 @@ impl<'a> TokenizedScenario<'a> {
     }
 
     /// Returns the text of a token, without quotes.
-    pub fn token_text(&self, at: usize) -> &str {
+    pub(crate) fn token_text(&self, at: usize) -> &str {
         self.tokens.get(at).map_or("", |token| self.text[token.range.clone()].trim_matches('"'))
     }
 
-    pub fn is_none(&self, at: usize) -> bool {
+    pub(crate) fn is_none(&self, at: usize) -> bool {
         self.token_text(at) == "None"
     }
 
     /// Lists the fields or items of the value that starts at token `at`. A list item is named by
     /// its `id` field, or else by its position, counted from 1.
-    pub fn fields(&self, at: usize) -> Vec<NamedValue> {
+    pub(crate) fn fields(&self, at: usize) -> Vec<NamedValue> {
         let has_name = self.kind(at) == Some(Kind::Word);
         let open = if has_name { at + 1 } else { at };
         let Some(Kind::Punctuation(bracket @ ('(' | '{' | '['))) = self.kind(open) else {
@@ -161,7 +161,7 @@ impl<'a> TokenizedScenario<'a> {
     ///
     /// # Errors
     /// Fails if the value has no such field. The error lists the valid names.
-    pub fn enter(&self, at: usize, name: &str) -> Result<usize, Wording> {
+    pub(crate) fn enter(&self, at: usize, name: &str) -> Result<usize, Wording> {
         let candidates = self.path_candidates(at);
         // At the top level, the protocol's fields take precedence over the scenario's.
         let protocol_fields = match candidates.iter().find(|field| field.name == "protocol") {
@@ -190,7 +190,7 @@ impl<'a> TokenizedScenario<'a> {
     /// Finds a dependency of the service at token `at` that has the name of one of its fields, as
     /// `cache` often does. A path then means the dependency, if the field has another name by which
     /// to reach it.
-    pub fn shadowing_dependency(&self, at: usize, name: &str) -> Option<usize> {
+    pub(crate) fn shadowing_dependency(&self, at: usize, name: &str) -> Option<usize> {
         former_names::of(name).next()?;
         self.field(self.field(at, DEPENDENCIES)?, name)
     }
@@ -266,7 +266,7 @@ impl<'a> TokenizedScenario<'a> {
     }
 
     /// Returns the index of the first token after the value that starts at `at`.
-    pub fn skip_value(&self, at: usize) -> usize {
+    pub(crate) fn skip_value(&self, at: usize) -> usize {
         source_map::skip_value(&self.tokens, at)
     }
 
@@ -282,7 +282,7 @@ fn is_name_of(name: &str, field: &str) -> bool {
 }
 
 /// A field of a struct or map, or an item of a list.
-pub struct NamedValue {
+pub(crate) struct NamedValue {
     pub name: String,
     /// Index of the value's first token.
     pub value: usize,

@@ -68,12 +68,12 @@ pub struct Objectives {
 }
 
 impl Objectives {
-    pub const fn is_for_queue(&self) -> bool {
+    pub(crate) const fn is_for_queue(&self) -> bool {
         self.age.is_some() || self.dead_letters.is_some()
     }
 
     /// Returns the name of the group of requests, given the entry's key.
-    pub fn group<'a>(&'a self, key: &'a str) -> &'a str {
+    pub(crate) fn group<'a>(&'a self, key: &'a str) -> &'a str {
         self.requests.as_deref().unwrap_or(key)
     }
 }
@@ -100,12 +100,12 @@ pub enum RequestGroup {
 }
 
 /// The request kinds of a register workload.
-pub const READS: Kind = Kind(0);
-pub const WRITES: Kind = Kind(1);
+pub(crate) const READS: Kind = Kind(0);
+pub(crate) const WRITES: Kind = Kind(1);
 
 impl RequestGroup {
     /// Lists the request groups of any scenario, each with its name.
-    pub fn of(scenario: &Scenario) -> Vec<(RequestGroup, String)> {
+    pub(crate) fn of(scenario: &Scenario) -> Vec<(RequestGroup, String)> {
         if let Some(graph) = scenario.service_graph() {
             let groups = RequestGroup::list(&graph);
             return groups.into_iter().map(|(group, name)| (group, name.to_owned())).collect();

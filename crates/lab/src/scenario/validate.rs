@@ -28,37 +28,37 @@ use crate::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::scenario::script;
 
 /// Maximum cluster size: the most nodes that the screen can show as a grid.
-pub const NODES_MAX: u16 = 1_000;
+pub(crate) const NODES_MAX: u16 = 1_000;
 /// Maximum number of scheduled faults.
-pub const FAULTS_MAX: usize = 1_000;
+pub(crate) const FAULTS_MAX: usize = 1_000;
 /// Maximum number of scheduled changes to feature toggles in a scenario's `switches` list.
-pub const SWITCHES_MAX: usize = 1_000;
+pub(crate) const SWITCHES_MAX: usize = 1_000;
 /// Maximum number of random faults that a scenario's `cell.storm` field may request.
-pub const RANDOM_FAULTS_MAX: u64 = 20;
+pub(crate) const RANDOM_FAULTS_MAX: u64 = 20;
 /// Maximum number of expectations.
-pub const EXPECTATIONS_MAX: usize = 100;
+pub(crate) const EXPECTATIONS_MAX: usize = 100;
 /// Maximum length of a title, which must fit on one line.
-pub const TITLE_CHARS_MAX: usize = 120;
+pub(crate) const TITLE_CHARS_MAX: usize = 120;
 /// Maximum length of the name of a fault, zone, region, rack or version.
-pub const NAME_CHARS_MAX: usize = 40;
+pub(crate) const NAME_CHARS_MAX: usize = 40;
 /// Maximum number of zones.
-pub const ZONES_MAX: usize = 100;
+pub(crate) const ZONES_MAX: usize = 100;
 /// Maximum number of clients.
-pub const CLIENTS_MAX: u16 = 100;
+pub(crate) const CLIENTS_MAX: u16 = 100;
 /// Maximum request rate of all clients combined.
-pub const CALLS_PER_SECOND_MAX: u32 = 10_000;
+pub(crate) const CALLS_PER_SECOND_MAX: u32 = 10_000;
 /// Maximum capacity of a node's queue.
-pub const QUEUE_MAX: u64 = 1_000_000;
+pub(crate) const QUEUE_MAX: u64 = 1_000_000;
 /// Maximum number of distinct keys that a workload reads and writes.
-pub const KEYS_MAX: u64 = 1_000_000;
+pub(crate) const KEYS_MAX: u64 = 1_000_000;
 /// Maximum number of attempts per request.
-pub const ATTEMPTS_MAX: u16 = 100;
+pub(crate) const ATTEMPTS_MAX: u16 = 100;
 /// Maximum number of consecutive probes that a monitor may require to change a node's status.
-pub const PROBE_THRESHOLD_MAX: u16 = 100;
+pub(crate) const PROBE_THRESHOLD_MAX: u16 = 100;
 /// Maximum duration of a run, which bounds the number of trace records.
 pub const RUN_MAX: Span = Span::secs(3_600);
 /// Maximum message latency, disk latency, service time or timeout.
-pub const WAIT_MAX: Span = Span::secs(60);
+pub(crate) const WAIT_MAX: Span = Span::secs(60);
 /// Minimum message latency: one clock tick.
 const LATENCY_MIN: Span = ONE_TICK;
 /// The shortest duration above zero.
@@ -69,7 +69,7 @@ const BREAKER_FAILURES_MAX: u64 = 1_000;
 pub type Checked = Result<(), Problem>;
 
 /// Validates a scenario.
-pub fn check_scenario(scenario: &Scenario) -> Checked {
+pub(crate) fn check_scenario(scenario: &Scenario) -> Checked {
     check_title(&scenario.title)?;
     if let Some(cell) = &scenario.cell {
         check_matrix_cell(cell)?;
@@ -110,7 +110,7 @@ pub fn require(
     if holds { Ok(()) } else { Err(Problem::at(path, message, expected)) }
 }
 
-pub fn check_number(path: &[Step], found: u64, low: u64, high: u64) -> Checked {
+pub(crate) fn check_number(path: &[Step], found: u64, low: u64, high: u64) -> Checked {
     let message = format!("`{found}` is out of range");
     let expected = format!("a whole number from {low} to {high}");
     require((low..=high).contains(&found), path, message, expected)
@@ -129,7 +129,7 @@ pub(super) fn check_count(path: &[Step], count: usize, max: usize, plural: &str)
 }
 
 /// Checks a name that the file chooses for something, such as a fault or a zone.
-pub fn check_name(path: &[Step], found: &str, noun: &str) -> Checked {
+pub(crate) fn check_name(path: &[Step], found: &str, noun: &str) -> Checked {
     let has_valid_length = (1..=NAME_CHARS_MAX).contains(&found.chars().count());
     let has_valid_chars =
         found.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'));

@@ -33,7 +33,7 @@ impl Scenario {
     }
 }
 
-pub fn check_topology(spec: &TopologySpec, nodes: u16) -> Checked {
+pub(crate) fn check_topology(spec: &TopologySpec, nodes: u16) -> Checked {
     match spec {
         TopologySpec::Together => Ok(()),
         TopologySpec::Spread { zones } => check_zones(zones),
@@ -103,7 +103,7 @@ pub(super) fn check_versions(scenario: &Scenario) -> Checked {
 }
 
 /// Checks that the clients and monitors at the ends of a faulty link exist.
-pub fn check_link_endpoints(planned: &PlannedFault, scenario: &Scenario) -> Checked {
+pub(crate) fn check_link_endpoints(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let (FaultSpec::ChannelOmission { from, to, .. } | FaultSpec::SlowLink { from, to, .. }) =
         planned.fault.inner()
     else {
@@ -140,7 +140,7 @@ pub fn check_link_endpoints(planned: &PlannedFault, scenario: &Scenario) -> Chec
 }
 
 /// Checks that the name in a correlated fault matches exactly one failure domain that has nodes.
-pub fn check_failure_domain(planned: &PlannedFault, scenario: &Scenario) -> Checked {
+pub(crate) fn check_failure_domain(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let FaultSpec::Correlated { domain, name: Some(name), .. } = planned.fault.inner() else {
         return Ok(());
     };

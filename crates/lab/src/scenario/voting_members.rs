@@ -8,7 +8,11 @@ use crate::Scenario;
 
 impl Scenario {
     /// Returns the quorum after the membership changes and switch changes so far.
-    pub fn current_quorum(&self, nodes: &[NodeSnapshot], switches: &Switches) -> Option<Quorum> {
+    pub(crate) fn current_quorum(
+        &self,
+        nodes: &[NodeSnapshot],
+        switches: &Switches,
+    ) -> Option<Quorum> {
         match &self.protocol {
             ProtocolSpec::Raft(spec) if !spec.members.is_empty() => {
                 // A Raft node that is not a voting member has the role `Listener`.

@@ -58,7 +58,7 @@ impl Baseline {
     }
 
     /// Returns whether a request that has taken this long is degraded, whatever happens to it next.
-    pub fn is_outlier(&self, latency: Span) -> bool {
+    pub(crate) fn is_outlier(&self, latency: Span) -> bool {
         self.is_exceeded_by(latency, OUTLIER_FACTOR)
     }
 
@@ -67,7 +67,7 @@ impl Baseline {
     }
 
     /// Returns whether a request is in flight, and may yet turn out to be normal.
-    pub fn is_undecided(&self, request: &Request) -> bool {
+    pub(crate) fn is_undecided(&self, request: &Request) -> bool {
         request.state == State::Pending && !self.is_slow(request)
     }
 
@@ -81,7 +81,7 @@ impl Baseline {
     /// Marks an unanswered request as overdue if it has waited far longer than usual, and also
     /// longer than the slowest successful request. Without the second condition, a service that is
     /// merely slow would appear to fail.
-    pub fn mark_overdue(&self, requests: &mut [&mut Request]) {
+    pub(crate) fn mark_overdue(&self, requests: &mut [&mut Request]) {
         let successes = requests.iter().filter(|request| request.is_success());
         let slowest = successes.map(|request| request.latency).max();
         let usual = self.stream.p99.map(|p99| Span(p99.0 * SLOW_FACTOR));
@@ -95,7 +95,7 @@ impl Baseline {
 
     /// Finds the requests that a fault degraded. Failed, partial or slow requests count as degraded
     /// if they occur significantly more often than before the fault.
-    pub fn find_degraded(&self, requests: &[&Request]) -> Degraded {
+    pub(crate) fn find_degraded(&self, requests: &[&Request]) -> Degraded {
         let mut detector = Detector::new(self, requests);
         for (index, request) in requests.iter().enumerate() {
             detector.observe(index, request);
@@ -114,7 +114,7 @@ impl Baseline {
 
     /// Returns the index of the last request that failed or hangs, if no success follows it and the
     /// baseline does not explain that. `requests` are the last of their stream.
-    pub fn find_final_outage(&self, requests: &[&Request]) -> Option<usize> {
+    pub(crate) fn find_final_outage(&self, requests: &[&Request]) -> Option<usize> {
         let decided = self.decided(requests);
         let last_success = decided.iter().rposition(|request| request.is_success());
         let after_success = last_success.map_or(0, |index| index + 1);
@@ -141,7 +141,7 @@ impl Baseline {
 
     /// Returns the requests before the first whose outcome is still unknown. Of those that started
     /// later, mostly the fast ones have finished, so they are no fair sample.
-    pub fn decided<'a, 'r>(&self, requests: &'a [&'r Request]) -> &'a [&'r Request] {
+    pub(crate) fn decided<'a, 'r>(&self, requests: &'a [&'r Request]) -> &'a [&'r Request] {
         let count = requests.iter().take_while(|request| !self.is_undecided(request)).count();
         &requests[..count]
     }
@@ -277,7 +277,7 @@ impl Degraded {
     /// Returns how many normal requests are needed to conclude that a degradation is over. A *gap*
     /// is the number of normal requests between two degraded ones. The streak must exceed both the
     /// longest gap and five times the mean gap by two, so it is at least two even without gaps.
-    pub fn normal_streak_needed(&self) -> usize {
+    pub(crate) fn normal_streak_needed(&self) -> usize {
         self.longest_gap.max(5 * self.total_gap / self.count.max(1)) + 2
     }
 }

@@ -208,7 +208,7 @@ impl ServiceLevels {
     }
 
     /// Lists each period from the start of a fault to the last request that it degraded.
-    pub fn degraded_periods(&self) -> impl Iterator<Item = Period> {
+    pub(crate) fn degraded_periods(&self) -> impl Iterator<Item = Period> {
         let periods = self.faults.iter().zip(&self.overall().degraded_until);
         periods.filter_map(|(fault, until)| {
             Some(Period { start: fault.start, end: (*until)?.max(fault.start) })
@@ -235,14 +235,14 @@ impl ServiceLevels {
 
     /// Finds the first request in `period` that took longer than `slo`, and returns when it became
     /// late. Requests from before the faults do not count.
-    pub fn first_late_response(&self, period: Range<Instant>, slo: Span) -> Option<Instant> {
+    pub(crate) fn first_late_response(&self, period: Range<Instant>, slo: Span) -> Option<Instant> {
         let late = self.started_since_faults(period).find(|request| request.latency > slo)?;
         Some(late.start + slo)
     }
 
     /// Finds the first request in `period` that got a partial response, and returns when it did.
     /// Requests from before the faults do not count.
-    pub fn first_partial_response(&self, period: Range<Instant>) -> Option<Instant> {
+    pub(crate) fn first_partial_response(&self, period: Range<Instant>) -> Option<Instant> {
         let partial =
             self.started_since_faults(period).find(|request| request.state == State::Partial)?;
         Some(partial.start + partial.latency)
@@ -258,7 +258,7 @@ impl ServiceLevels {
     }
 
     /// Computes statistics for the requests in `group` that started during `period`.
-    pub fn stats_between(&self, group: RequestGroup, period: Range<Instant>) -> Stats {
+    pub(crate) fn stats_between(&self, group: RequestGroup, period: Range<Instant>) -> Stats {
         let requests = self.started_in(period).iter();
         Stats::of(requests.filter(|request| request.is_in(group)))
     }

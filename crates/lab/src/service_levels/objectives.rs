@@ -38,7 +38,7 @@ pub enum Indicator {
 }
 
 impl Indicator {
-    pub const fn is_of_queue(self) -> bool {
+    pub(crate) const fn is_of_queue(self) -> bool {
         matches!(self, Indicator::Age | Indicator::DeadLetters)
     }
 

@@ -48,7 +48,7 @@ pub(super) struct MessageLog {
 #[derive(Clone, Debug)]
 pub struct QueueLevel {
     pub name: String,
-    pub messages: u64,
+    pub(crate) messages: u64,
     pub max_age: Option<Span>,
     pub dead_letters: u32,
     /// The p99 age before and since the first fault, if it rose markedly.
@@ -69,7 +69,7 @@ impl QueueLevel {
 }
 
 impl MessageLog {
-    pub fn observe(&mut self, instance: Address, event: CallEvent, stamp: Stamp) {
+    pub(crate) fn observe(&mut self, instance: Address, event: CallEvent, stamp: Stamp) {
         // The trace does not identify messages, so find the finished one by when it was enqueued.
         // An acknowledgement gives that time through the message's age. A dead letter is taken to
         // be the oldest message, which is the one nearest to time zero.
@@ -105,7 +105,7 @@ impl MessageLog {
     }
 
     /// Discards everything recorded from the trace record `next` onward.
-    pub fn truncate(&mut self, next: EventId) {
+    pub(crate) fn truncate(&mut self, next: EventId) {
         self.messages.retain(|message| message.start.id < next);
         self.open.clear();
         for (index, message) in self.messages.iter_mut().enumerate() {
@@ -118,7 +118,7 @@ impl MessageLog {
     }
 
     /// Measures each queue at the end of `period`, by the messages that arrived during it.
-    pub fn levels(
+    pub(crate) fn levels(
         &self,
         graph: &ServiceGraph,
         period: &RangeInclusive<Instant>,

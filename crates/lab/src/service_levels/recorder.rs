@@ -208,7 +208,7 @@ impl Recorder {
 
     /// Discards everything recorded from trace record `next` onward, so that a new branch of the
     /// run can continue from there.
-    pub fn truncate(&mut self, next: EventId) {
+    pub(crate) fn truncate(&mut self, next: EventId) {
         self.requests.retain(|request| request.start.id < next);
         self.messages.truncate(next);
         self.open.clear();
@@ -253,7 +253,7 @@ impl Recorder {
 
     /// Like [`Recorder::levels`], but as of the last whole second and cached, so that a screen can
     /// call it for every frame.
-    pub fn sampled(&self, now: Instant) -> Arc<ServiceLevels> {
+    pub(crate) fn sampled(&self, now: Instant) -> Arc<ServiceLevels> {
         let now = Instant(now.0 - now.0 % SAMPLE_PERIOD.0);
         let mut sample = self.cached_levels.lock().unwrap_or_else(PoisonError::into_inner);
         sample.take_if(|levels| levels.now != now);

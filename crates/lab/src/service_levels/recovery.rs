@@ -49,7 +49,7 @@ pub enum Recovery {
 
 impl Recovery {
     /// Returns whether the faults degraded requests, even if those have recovered since.
-    pub const fn was_degraded(self) -> bool {
+    pub(crate) const fn was_degraded(self) -> bool {
         !matches!(self, Recovery::Unknown | Recovery::Unaffected)
     }
 

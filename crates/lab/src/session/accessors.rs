@@ -98,7 +98,7 @@ impl Session {
 
     /// Returns the per-second samples of a service graph up to the current position. The list is
     /// empty if the scenario is not a service graph.
-    pub fn samples(&self) -> Samples {
+    pub(crate) fn samples(&self) -> Samples {
         let Some(meter) = &self.current_snapshot().meter else { return Samples::new() };
         meter.samples_until(self.clock)
     }
@@ -292,7 +292,7 @@ impl Session {
     }
 
     /// Lists the periods up to the current position in which a node had a long queue.
-    pub fn backlogs(&self) -> impl Iterator<Item = Backlog> {
+    pub(crate) fn backlogs(&self) -> impl Iterator<Item = Backlog> {
         self.current_snapshot().backlogs.periods.iter().copied()
     }
 
@@ -307,7 +307,7 @@ impl Session {
     }
 
     /// Returns whether a peer that has not crashed suspects a node, or has declared it dead.
-    pub fn is_doubted(&self, node: Address) -> bool {
+    pub(crate) fn is_doubted(&self, node: Address) -> bool {
         self.current_snapshot().doubts.is_doubted(node)
     }
 
@@ -341,7 +341,7 @@ impl Session {
     }
 
     /// Returns the first record which shows that an equivocating node has contradicted itself.
-    pub fn first_conflict(&self, fault: FaultId) -> Option<&Record> {
+    pub(crate) fn first_conflict(&self, fault: FaultId) -> Option<&Record> {
         self.current_snapshot().conflicts.first.get(&fault)
     }
 }

@@ -27,7 +27,7 @@ use crate::simulation_driver::Driver;
 const CONTROLS_MAX: usize = 32;
 
 #[derive(Clone, Debug, Default)]
-pub struct Activations {
+pub(crate) struct Activations {
     /// For each active fault, the first record at which it changed the run.
     pub first: OrdMap<FaultId, EventId>,
     /// The latent faults, by the records that applied them.
@@ -80,7 +80,7 @@ const fn is_compared(record: &Record) -> bool {
 
 impl Activations {
     /// Forks a control if `run` is about to inject a fault.
-    pub fn before_input(&mut self, run: &Driver, input: &Input) {
+    pub(crate) fn before_input(&mut self, run: &Driver, input: &Input) {
         // A script line gets no control. Lines wait for each other, so the script could not run
         // with one of them left out.
         let Input::Inject(fault, _) = input else { return };
@@ -90,7 +90,7 @@ impl Activations {
         self.controls.push_back(Control::fork(run, *fault));
     }
 
-    pub fn has_touched(&self, fault: FaultId) -> bool {
+    pub(crate) fn has_touched(&self, fault: FaultId) -> bool {
         self.first.contains_key(&fault)
             || self
                 .controls
@@ -99,14 +99,14 @@ impl Activations {
     }
 
     /// Takes the kernel's notes on the events that faults have touched.
-    pub fn note_influences(&mut self, influences: Vec<Influence>, now: Instant) {
+    pub(crate) fn note_influences(&mut self, influences: Vec<Influence>, now: Instant) {
         for Influence { record, applied } in influences {
             self.influences.push(Touch { event: record, at: now, cause: applied });
         }
     }
 
     /// Reads a record of the step that `run` has just taken.
-    pub fn observe(&mut self, record: &Record, run: &Driver) {
+    pub(crate) fn observe(&mut self, record: &Record, run: &Driver) {
         // A `PrimitiveApplied` record applies a fault. The events that the fault touches cite that
         // record.
         if let EventKind::PrimitiveApplied { fault, .. } = record.what

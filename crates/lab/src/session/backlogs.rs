@@ -11,13 +11,13 @@ use super::request_log::BURST_GAP;
 pub const BACKLOG_MIN: usize = 8;
 
 #[derive(Clone, Debug, Default)]
-pub struct Backlogs {
+pub(crate) struct Backlogs {
     pub periods: Vector<Backlog>,
 }
 
 /// A period in which some node had a long queue.
 #[derive(Clone, Copy, Debug)]
-pub struct Backlog {
+pub(crate) struct Backlog {
     pub start: Instant,
     pub end: Instant,
 }

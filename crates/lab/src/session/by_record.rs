@@ -26,7 +26,7 @@ impl<T: Copy> ByRecord<T> {
     /// Adds facts about new records. `oldest` is the oldest record that the trace still has. Each
     /// new entry displaces one entry from before `oldest`, if there is any, which bounds the memory
     /// use.
-    pub fn extend(&mut self, facts: Vec<(EventId, T)>, oldest: EventId) {
+    pub(crate) fn extend(&mut self, facts: Vec<(EventId, T)>, oldest: EventId) {
         for (record, fact) in facts {
             if self.entries.front().is_some_and(|entry| entry.record < oldest) {
                 self.entries.pop_front();
@@ -35,13 +35,13 @@ impl<T: Copy> ByRecord<T> {
         }
     }
 
-    pub fn get(&self, id: EventId) -> Option<T> {
+    pub(crate) fn get(&self, id: EventId) -> Option<T> {
         let index = self.entries.binary_search_by_key(&id, |entry| entry.record).ok()?;
         Some(self.entries[index].fact)
     }
 
     /// Forgets the record `from` and all later ones.
-    pub fn truncate(&mut self, from: EventId) {
+    pub(crate) fn truncate(&mut self, from: EventId) {
         let (Ok(index) | Err(index)) =
             self.entries.binary_search_by_key(&from, |entry| entry.record);
         self.entries.truncate(index);

@@ -41,7 +41,7 @@ struct Statement {
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Conflicts {
+pub(crate) struct Conflicts {
     /// For each fault, the first record of a statement that contradicts an earlier one.
     pub first: OrdMap<FaultId, Record>,
     /// The equivocations, by the records that applied them.
@@ -60,7 +60,7 @@ pub fn claim(facts: &Facts, message: &MessageSummary) -> Option<(Vec<u64>, u64)>
 
 impl Conflicts {
     /// Reads the next trace record, and stores it in `first` if it is a fault's first conflict.
-    pub fn observe(&mut self, record: &Record, facts: &Facts) {
+    pub(crate) fn observe(&mut self, record: &Record, facts: &Facts) {
         // Remember the record that starts an equivocation. The node's messages cite it as a cause.
         if let EventKind::PrimitiveApplied { fault, primitive } = &record.what
             && let FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } = **primitive

@@ -5,7 +5,7 @@ use faultlab_sim::{Address, EventKind, ProcessState, ProtocolEvent, Record};
 use imbl::OrdSet;
 
 #[derive(Clone, Debug, Default)]
-pub struct Doubts {
+pub(crate) struct Doubts {
     doubts: OrdSet<Doubt>,
 }
 
@@ -17,7 +17,7 @@ struct Doubt {
 }
 
 impl Doubts {
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         let Some(peer) = record.who else { return };
         match record.what {
             EventKind::Noted(ProtocolEvent::Suspects(node) | ProtocolEvent::DeclaredDead(node)) => {
@@ -35,7 +35,7 @@ impl Doubts {
         }
     }
 
-    pub fn is_doubted(&self, node: Address) -> bool {
+    pub(crate) fn is_doubted(&self, node: Address) -> bool {
         // The doubts about one node are adjacent, so only the first candidate needs checking.
         let lowest_possible = Doubt { node, peer: Address::Node(0) };
         self.doubts.range(lowest_possible..).next().is_some_and(|doubt| doubt.node == node)

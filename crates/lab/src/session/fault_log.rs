@@ -26,7 +26,7 @@ const GRACE: Span = Span::secs(2);
 /// The first time that a fault was noticed in one way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Noticed {
-    pub record: EventId,
+    pub(crate) record: EventId,
     pub at: Instant,
     /// A node or a monitor.
     pub by: Address,
@@ -48,7 +48,7 @@ pub struct TracePoint {
 /// The election of a node in place of the former leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Failover {
-    pub record: EventId,
+    pub(crate) record: EventId,
     pub at: Instant,
     pub new_leader: Address,
 }
@@ -63,10 +63,10 @@ pub struct FaultHistory {
     pub activated: Option<TracePoint>,
     pub healed: Option<TracePoint>,
     /// The first time since the injection that another node replaced the leader.
-    pub failover: Option<Failover>,
+    pub(crate) failover: Option<Failover>,
     /// The leader before that failover.
     pub replaced: Option<Address>,
-    pub notices: Vec<Noticed>,
+    pub(crate) notices: Vec<Noticed>,
 }
 
 impl FaultHistory {
@@ -134,7 +134,7 @@ impl FaultHistory {
 
 /// The faults of one branch of a run.
 #[derive(Clone, Debug)]
-pub struct FaultLog {
+pub(crate) struct FaultLog {
     facts: &'static Facts,
     faults: SmallMap<FaultId, FaultHistory>,
     /// Number of faults that have been activated.
@@ -159,7 +159,7 @@ pub struct StateChange {
 }
 
 impl FaultLog {
-    pub fn new(facts: &'static Facts) -> FaultLog {
+    pub(crate) fn new(facts: &'static Facts) -> FaultLog {
         FaultLog {
             facts,
             faults: SmallMap::new(),
@@ -170,7 +170,7 @@ impl FaultLog {
     }
 
     /// Logs what `record` says about a fault. `activations` must already reflect the record.
-    pub fn observe(&mut self, record: &Record, activations: &OrdMap<FaultId, EventId>) {
+    pub(crate) fn observe(&mut self, record: &Record, activations: &OrdMap<FaultId, EventId>) {
         if activations.len() != self.activated {
             self.observe_activations(record, activations);
         }
@@ -262,7 +262,7 @@ impl FaultLog {
     }
 
     /// Logs that `leader` began to lead at `record`.
-    pub fn observe_leader(&mut self, record: &Record, leader: Address) {
+    pub(crate) fn observe_leader(&mut self, record: &Record, leader: Address) {
         let former = self.leader_changes.last().map(|change| change.leader);
         // A re-election is not a failover. Nor is a change of leader if the nodes take turns.
         if former == Some(leader) || self.facts.leadership == Leadership::Rotating {
@@ -284,7 +284,7 @@ impl FaultLog {
     }
 
     /// Removes everything from the trace record `next` onwards.
-    pub fn truncate(&mut self, next: EventId) {
+    pub(crate) fn truncate(&mut self, next: EventId) {
         self.faults.retain(|_, fault| fault.injected < next);
         for fault in self.faults.values_mut() {
             fault.truncate(next);
@@ -295,12 +295,12 @@ impl FaultLog {
     }
 
     /// Lists the crashes, pauses and restarts before the trace record `next`, oldest first.
-    pub fn process_changes(&self, next: EventId) -> impl Iterator<Item = StateChange> {
+    pub(crate) fn process_changes(&self, next: EventId) -> impl Iterator<Item = StateChange> {
         self.state_changes.iter().take_while(move |change| change.record < next).copied()
     }
 
     /// Returns the history of `fault` before the trace record `next`.
-    pub fn history(&self, fault: FaultId, next: EventId) -> FaultHistory {
+    pub(crate) fn history(&self, fault: FaultId, next: EventId) -> FaultHistory {
         let mut history = self.faults.get(&fault).cloned().unwrap_or_default();
         history.truncate(next);
         history

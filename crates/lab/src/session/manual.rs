@@ -86,7 +86,7 @@ impl Session {
     }
 
     /// Returns whether the run is an ordinary, unscripted one from here on.
-    pub fn runs_by_itself(&self) -> bool {
+    pub(crate) fn runs_by_itself(&self) -> bool {
         if !self.has_sentences() {
             return true;
         }

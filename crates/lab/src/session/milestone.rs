@@ -140,7 +140,7 @@ const SUSPICION: &str = "";
 
 /// Deduplication state, so that many nodes reporting the same event produce one milestone.
 #[derive(Clone, Debug, Default)]
-pub struct MilestoneDedup {
+pub(crate) struct MilestoneDedup {
     /// The highest log index that has been reported as committed.
     decided: u64,
     /// The latest epoch that had a leader.

@@ -155,7 +155,7 @@ impl Session {
         Session { homework: Some(Arc::new(homework)), ..Session::new(scenario, seed) }
     }
 
-    pub fn start(scenario: Scenario, custom: Option<CustomProtocol>, seed: u64) -> Session {
+    pub(crate) fn start(scenario: Scenario, custom: Option<CustomProtocol>, seed: u64) -> Session {
         let plan = build_simulation::journal(&scenario);
         let faults = scenario_faults(&scenario);
         Session::with_schedule(Arc::new(scenario), custom, seed, plan, faults)
@@ -300,7 +300,7 @@ impl Session {
     /// Returns whether `digest`, as stored in a replay, matches the run up to the current position.
     /// Older replays store `event_digest` instead of `digest`: those of service graphs up to
     /// version 0.2.0, and those of clusters up to 0.8.0.
-    pub fn has_digest(&self, digest: u64) -> bool {
+    pub(crate) fn has_digest(&self, digest: u64) -> bool {
         digest == self.digest() || digest == self.world().event_digest()
     }
 

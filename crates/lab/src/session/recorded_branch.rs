@@ -70,7 +70,7 @@ const SNAPSHOT_PENDING_MAX: usize = PENDING_MAX / 4;
 
 /// The simulated world and its oracles at one position in a run.
 #[derive(Clone, Debug)]
-pub struct Snapshot {
+pub(crate) struct Snapshot {
     pub driver: Driver,
     pub oracles: OracleSet,
     pub activations: Activations,
@@ -88,7 +88,7 @@ pub struct Snapshot {
 
 /// One branch of a run, up to the furthest point simulated.
 #[derive(Clone, Debug)]
-pub struct Timeline {
+pub(crate) struct Timeline {
     pub name: String,
     /// The position at which this branch forked from its parent, or `None` for the main branch.
     pub forked_at: Option<Position>,
@@ -107,7 +107,7 @@ pub struct Timeline {
 
 /// What has happened in one branch of a run. Unlike a `Snapshot`, it is stored once per branch.
 #[derive(Clone, Debug)]
-pub struct History {
+pub(crate) struct History {
     pub trace: TraceBuffer,
     /// The name of the main value in each message, by the record of its sending.
     pub carried: ByRecord<Name>,
@@ -128,7 +128,7 @@ pub struct History {
 
 /// The injection or healing of a fault.
 #[derive(Clone, Copy, Debug)]
-pub struct StatusChange {
+pub(crate) struct StatusChange {
     pub record: EventId,
     pub fault: FaultId,
     /// The fault's new status.
@@ -137,7 +137,7 @@ pub struct StatusChange {
 
 /// The record at which a fault first took effect, and the nodes that it affected.
 #[derive(Clone, Debug)]
-pub struct FirstTargets {
+pub(crate) struct FirstTargets {
     pub record: EventId,
     pub nodes: Vec<Address>,
     /// A node of the first group that the fault names. For a partitioned zone, it is in that zone,
@@ -172,11 +172,11 @@ impl Snapshot {
         self.driver.world().pending_peak()
     }
 
-    pub fn position(&self) -> Position {
+    pub(crate) fn position(&self) -> Position {
         self.driver.position()
     }
 
-    pub fn next_record(&self) -> EventId {
+    pub(crate) fn next_record(&self) -> EventId {
         self.driver.world().next_record()
     }
 
@@ -202,7 +202,7 @@ impl Snapshot {
 
     /// Takes the next step if it is due by `until`, and passes its records to the oracles so that
     /// their state matches the position. Returns whether a step was taken.
-    pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
+    pub(crate) fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         invariant!(sink.level == TraceLevel::Everything);
         let stepped = self.step_driver(until, sink);
         // `History` already has the notes and signals of a replayed step, so discard them.
@@ -214,7 +214,7 @@ impl Snapshot {
     }
 
     /// Advances until `moves` steps have been taken since the start of the run.
-    pub fn advance_to_step(&mut self, moves: u64) {
+    pub(crate) fn advance_to_step(&mut self, moves: u64) {
         let mut sink = TraceSink::new(TraceLevel::Everything);
         while self.position().steps < moves {
             if !self.step(Instant(u64::MAX), &mut sink) {
@@ -240,7 +240,7 @@ impl Snapshot {
 impl Timeline {
     /// Starts the history of a new run. `sink` must hold the trace records that building the world
     /// produced at time zero.
-    pub fn begin(
+    pub(crate) fn begin(
         driver: Driver,
         oracles: OracleSet,
         scenario: &Scenario,
@@ -271,7 +271,7 @@ impl Timeline {
     }
 
     /// Extends the branch by one simulation step, if one is due by `until`. Returns whether it did.
-    pub fn extend(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
+    pub(crate) fn extend(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         invariant!(sink.level == TraceLevel::Everything);
         let frontier = Arc::make_mut(&mut self.frontier);
         let stepped = frontier.step_driver(until, sink);
@@ -289,7 +289,7 @@ impl Timeline {
     }
 
     /// Schedules an input, ahead of any pending input with the same time.
-    pub fn schedule(&mut self, input: TimedInput) {
+    pub(crate) fn schedule(&mut self, input: TimedInput) {
         let mut frontier = (*self.frontier).clone();
         let applied = frontier.driver.applied();
         let mut pending = frontier.driver.scheduled_inputs()[applied..].to_vec();
@@ -322,7 +322,7 @@ impl Timeline {
 
     /// Creates a new branch of the run. It has the same history as this branch up to the snapshot
     /// `fork`.
-    pub fn branch(&self, name: String, fork: Snapshot) -> Timeline {
+    pub(crate) fn branch(&self, name: String, fork: Snapshot) -> Timeline {
         let position = fork.position();
         let mut branch = self.clone();
         branch.name = name;
@@ -335,7 +335,7 @@ impl Timeline {
 
     /// Returns a copy of the newest snapshot that satisfies `fits`. This branch's later inputs
     /// (such as faults) are scheduled in the copy, so simulating from it reproduces the branch.
-    pub fn restore_snapshot(&self, fits: impl Fn(&Snapshot) -> bool) -> Snapshot {
+    pub(crate) fn restore_snapshot(&self, fits: impl Fn(&Snapshot) -> bool) -> Snapshot {
         let mut newest_first = std::iter::once(&self.frontier).chain(self.snapshots.values().rev());
         let found = newest_first.find(|snapshot| fits(snapshot)).unwrap_or(&self.snapshots[&0]);
         let mut restored = Snapshot::clone(found);
@@ -347,7 +347,7 @@ impl Timeline {
     }
 
     /// Returns a copy of the newest snapshot at or before the position `moves`.
-    pub fn snapshot_before(&self, moves: u64) -> Snapshot {
+    pub(crate) fn snapshot_before(&self, moves: u64) -> Snapshot {
         self.restore_snapshot(|snapshot| snapshot.position().steps <= moves)
     }
 }

@@ -25,7 +25,7 @@ use super::read_checker::BadRead;
 use crate::Scenario;
 
 /// Requests that suffer in the same way belong to one burst if they are at most this far apart.
-pub const BURST_GAP: Span = Span::millis(500);
+pub(crate) const BURST_GAP: Span = Span::millis(500);
 /// The most requests whose latencies are listed one by one. A longer period is listed by block.
 const SCANNED_MAX: usize = 4_096;
 /// Number of consecutive requests that share one peak latency.
@@ -66,14 +66,14 @@ impl Status {
 #[derive(Clone, Copy, Debug)]
 pub struct Contract {
     /// The latency above which a response is slow, or `None` if the scenario has no such SLO.
-    pub slo: Option<Span>,
+    pub(crate) slo: Option<Span>,
     /// The request deadline, if it is the same for all clients.
     deadline: Option<Span>,
     refused_write: RefusedWrite,
 }
 
 impl Contract {
-    pub fn new(scenario: &Scenario, facts: &Facts) -> Contract {
+    pub(crate) fn new(scenario: &Scenario, facts: &Facts) -> Contract {
         let deadline = match &scenario.workload {
             WorkloadSpec::Register(spec) if !scenario.is_service_graph() => Some(spec.deadline),
             _ => None,
@@ -197,7 +197,7 @@ impl Counts {
 /// One finished request.
 #[derive(Clone, Copy, Debug)]
 pub struct FinishedRequest {
-    pub record: EventId,
+    pub(crate) record: EventId,
     pub at: Instant,
     pub latency: Span,
     pub status: Status,
@@ -218,7 +218,7 @@ impl FinishedRequest {
 
 /// A way in which a request can go wrong: an incorrect value, no result, or a late result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Suffering {
+pub(crate) enum Suffering {
     Wrong,
     Failed,
     Slow,
@@ -239,7 +239,7 @@ impl Suffering {
 
 /// A period in which requests suffered in the same way.
 #[derive(Clone, Copy, Debug)]
-pub struct Burst {
+pub(crate) struct Burst {
     /// The record in which the burst's first request finished.
     first: EventId,
     pub start: Instant,
@@ -273,7 +273,7 @@ pub enum AttemptEvent {
 }
 
 impl RequestLog {
-    pub fn new(contract: Contract) -> RequestLog {
+    pub(crate) fn new(contract: Contract) -> RequestLog {
         RequestLog {
             contract,
             finished: Vector::new(),
@@ -283,7 +283,7 @@ impl RequestLog {
     }
 
     /// Logs a request as finished. `record` is the trace record of its completion.
-    pub fn push(&mut self, request: &Operation, record: &Record, bad_read: Option<BadRead>) {
+    pub(crate) fn push(&mut self, request: &Operation, record: &Record, bad_read: Option<BadRead>) {
         let status = self.contract.status_of(request, record.at);
         let latency = record.at.since(request.called_at);
         let totals_before = self.totals_of_first(self.finished.len());
@@ -337,7 +337,7 @@ impl RequestLog {
     }
 
     /// Lists the bursts of one kind, as far as they had come before the trace record `next`.
-    pub fn bursts(&self, kind: Suffering, next: EventId) -> impl Iterator<Item = Burst> {
+    pub(crate) fn bursts(&self, kind: Suffering, next: EventId) -> impl Iterator<Item = Burst> {
         let latest = self.last(next, kind.counter()).map_or(Instant::ZERO, |last| last.at);
         let begun = self.bursts[kind as usize].iter().take_while(move |burst| burst.first < next);
         begun.map(move |burst| Burst { end: burst.end.min(latest), ..*burst })
@@ -367,7 +367,7 @@ impl RequestLog {
     }
 
     /// Logs `record` if it is the start or the timeout of a client's attempt.
-    pub fn observe_attempt(&mut self, record: &Record) {
+    pub(crate) fn observe_attempt(&mut self, record: &Record) {
         // The timer's name does not depend on the serial number.
         const TIMER: &str = ClientTimer::AttemptTimeout { serial: 0 }.name();
         let Some(Address::Client(_)) = record.who else { return };
@@ -381,7 +381,7 @@ impl RequestLog {
     }
 
     /// Removes everything from the trace record `next` onwards.
-    pub fn truncate(&mut self, next: EventId) {
+    pub(crate) fn truncate(&mut self, next: EventId) {
         self.bursts = Suffering::ALL.map(|kind| self.bursts(kind, next).collect());
         self.finished.truncate(self.count_before(next));
         for events in &mut self.attempts {
@@ -410,7 +410,7 @@ impl RequestLog {
     }
 
     /// Returns the newest request before the trace record `next` that `count` counts.
-    pub fn last(&self, next: EventId, count: fn(Counts) -> u32) -> Option<&FinishedRequest> {
+    pub(crate) fn last(&self, next: EventId, count: fn(Counts) -> u32) -> Option<&FinishedRequest> {
         let total = count(self.totals_of_first(self.count_before(next)));
         if total == 0 {
             return None;

@@ -103,14 +103,14 @@ const STATES: [State; 17] = [
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sample {
     /// The state and traffic of each service, in the order in which the scenario lists them.
-    pub services: Vec<Service>,
+    pub(crate) services: Vec<Service>,
     /// The faults that have been injected and not healed.
-    pub faults: BTreeSet<FaultId>,
+    pub(crate) faults: BTreeSet<FaultId>,
 }
 
 /// One service's part of a sample. The request counts are 0 unless the service is a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Service {
+pub(crate) struct Service {
     /// Number of instances in each state, indexed by `State`.
     instances: [u16; STATES.len()],
     /// Number of requests that this client started in the sampling period.
@@ -133,7 +133,7 @@ pub struct Service {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Dependency {
+pub(crate) struct Dependency {
     /// Number of the dependency's instances that at least one calling instance still sends requests
     /// to.
     pub in_rotation: u16,
@@ -144,13 +144,13 @@ pub struct Dependency {
 }
 
 impl Service {
-    pub const fn instances(&self, state: State) -> u16 {
+    pub(crate) const fn instances(&self, state: State) -> u16 {
         self.instances[state as usize]
     }
 
     /// Lists every count, in the order in which `from_numbers` reads them.
     #[cfg(test)]
-    pub fn numbers(&self) -> Vec<u32> {
+    pub(crate) fn numbers(&self) -> Vec<u32> {
         let Totals { backlog, dead_lettered, unreplicated_writes, actions } = self.totals;
         let Service { started, succeeded, failed, responses, stale_responses, within_slo, .. } =
             *self;
@@ -166,7 +166,7 @@ impl Service {
 
     /// Reads a service from a stored sample: one count per state, six traffic counts, four totals,
     /// and then three counts per dependency. Returns `None` if the list is too short.
-    pub fn from_numbers(numbers: &[u32]) -> Option<Service> {
+    pub(crate) fn from_numbers(numbers: &[u32]) -> Option<Service> {
         let (instances, numbers) = numbers.split_first_chunk()?;
         let (traffic, numbers) = numbers.split_first_chunk()?;
         let (totals, numbers) = numbers.split_first_chunk()?;
@@ -193,7 +193,7 @@ impl Service {
 
 /// Counters of a service that are not reset between samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Totals {
+pub(crate) struct Totals {
     /// Number of messages that the service holds, if it is a message queue.
     pub backlog: u32,
     /// Number of messages that the service has dead-lettered, if it is a message queue.
@@ -300,7 +300,7 @@ impl InstanceState {
 
 /// Reads the trace of a service graph and takes one sample per simulated second.
 #[derive(Clone, Debug)]
-pub struct Meter {
+pub(crate) struct Meter {
     layout: Arc<ServiceGraph>,
     slo: Span,
     samples: Samples,
@@ -315,7 +315,7 @@ pub struct Meter {
 
 impl Meter {
     /// Creates a meter, or returns `None` if the scenario is not a service graph.
-    pub fn new(scenario: &Scenario) -> Option<Meter> {
+    pub(crate) fn new(scenario: &Scenario) -> Option<Meter> {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return None };
         let layout = Arc::new(ServiceGraph::new(spec));
         let members =
@@ -332,7 +332,7 @@ impl Meter {
         })
     }
 
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         while self.next_sample() < record.at {
             self.take_sample();
         }
@@ -366,7 +366,7 @@ impl Meter {
 
     /// Returns the samples up to `now`. Every record up to that time must already have been passed
     /// to `observe`.
-    pub fn samples_until(&self, now: Instant) -> Samples {
+    pub(crate) fn samples_until(&self, now: Instant) -> Samples {
         if self.next_sample() > now {
             return self.samples.clone();
         }

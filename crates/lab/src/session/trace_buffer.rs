@@ -15,7 +15,7 @@ const CHUNKS_MAX: usize = 448;
 
 /// Trace records with consecutive ids.
 #[derive(Clone, Debug, Default)]
-pub struct TraceBuffer {
+pub(crate) struct TraceBuffer {
     /// Id of the oldest retained record.
     first: u32,
     chunks: VecDeque<Arc<Vec<Record>>>,
@@ -26,19 +26,19 @@ pub struct TraceBuffer {
 
 impl TraceBuffer {
     /// Returns the id of the oldest retained record.
-    pub fn first(&self) -> EventId {
+    pub(crate) fn first(&self) -> EventId {
         EventId(self.first)
     }
 
     /// Returns the id that the next record must have.
-    pub fn next_id(&self) -> EventId {
+    pub(crate) fn next_id(&self) -> EventId {
         let in_full_chunks = self.chunks.len().saturating_sub(1) * CHUNK_RECORDS;
         let in_last_chunk = self.chunks.back().map_or(0, |chunk| chunk.len());
         EventId(self.first + (in_full_chunks + in_last_chunk) as u32)
     }
 
     /// Appends a record, evicting the oldest chunk if the buffer is full.
-    pub fn push(&mut self, record: Record) {
+    pub(crate) fn push(&mut self, record: Record) {
         invariant!(record.id == self.next_id(), "records are numbered one after the other");
         if self.chunks.back().is_none_or(|chunk| chunk.len() >= CHUNK_RECORDS) {
             if self.chunks.len() >= CHUNKS_MAX {
@@ -52,14 +52,14 @@ impl TraceBuffer {
     }
 
     /// Returns a record by id, if it is retained.
-    pub fn get(&self, id: EventId) -> Option<&Record> {
+    pub(crate) fn get(&self, id: EventId) -> Option<&Record> {
         let index = id.0.checked_sub(self.first)? as usize;
         self.chunks.get(index / CHUNK_RECORDS)?.get(index % CHUNK_RECORDS)
     }
 
     /// Keeps a copy of a record that a finding cites as evidence, so that it stays available after
     /// eviction.
-    pub fn keep_as_evidence(&mut self, id: EventId) {
+    pub(crate) fn keep_as_evidence(&mut self, id: EventId) {
         if let Some(record) = self.get(id).cloned() {
             self.evidence.insert(id, record);
         }
@@ -67,12 +67,12 @@ impl TraceBuffer {
 
     /// Returns the saved copy of a trace record that an oracle's finding cites as evidence. The
     /// copy outlives the eviction of the original.
-    pub fn evidence(&self, id: EventId) -> Option<&Record> {
+    pub(crate) fn evidence(&self, id: EventId) -> Option<&Record> {
         self.evidence.get(&id)
     }
 
     /// Removes the record `from` and all later ones.
-    pub fn truncate(&mut self, from: EventId) {
+    pub(crate) fn truncate(&mut self, from: EventId) {
         let (earlier_evidence, _) = self.evidence.split(&from);
         self.evidence = earlier_evidence;
 

@@ -27,7 +27,7 @@ const LOW_TRAFFIC_WINDOW: Span = Span::secs(10);
 /// Traffic is low if `LOW_TRAFFIC_WINDOW` has at most this many calls.
 const LOW_TRAFFIC_CALLS_MAX: u32 = 30;
 /// Error rate, in percent, at or above which a service or an edge counts as failing.
-pub const FAILING_PERCENT: f64 = 10.0;
+pub(crate) const FAILING_PERCENT: f64 = 10.0;
 /// Calls to a service count as stalled if one of them has been waiting this long, and no call has
 /// succeeded in that time.
 const STALL_THRESHOLD: Span = Span::secs(1);
@@ -354,7 +354,7 @@ impl CallMeter {
 
     /// Returns statistics on the recent requests of a traffic source (a group of clients). Every
     /// failed request counts as an error, whatever the cause.
-    pub fn source(&self, source: usize, now: Instant) -> CallStats {
+    pub(crate) fn source(&self, source: usize, now: Instant) -> CallStats {
         self.sources.get(&source).map_or_default(|history| history.recent(now, Span::LONGEST))
     }
 

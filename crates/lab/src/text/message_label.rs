@@ -22,7 +22,7 @@ use super::values::ValueNames;
 use crate::scenario::script::message_names::{label, plain_label, response_label};
 
 /// Maximum length of a message's abbreviated name, such as `vote req`.
-pub const SHORT_MAX: usize = 9;
+pub(crate) const SHORT_MAX: usize = 9;
 
 /// The full and the abbreviated name of a message.
 pub struct Label {
@@ -54,7 +54,7 @@ pub fn name(summary: &MessageSummary) -> &'static str {
 
 /// Returns what a sentence calls a message. Messages from and to a client are `request` and
 /// `response`.
-pub fn noun(summary: &MessageSummary) -> &'static str {
+pub(crate) fn noun(summary: &MessageSummary) -> &'static str {
     match (summary.requested_op(), summary.answers()) {
         (Some(_), _) => "request",
         (_, Some(_)) => "response",
@@ -83,7 +83,7 @@ pub fn name_without_value(summary: &MessageSummary, cause: Option<&MessageSummar
 }
 
 /// Returns the name of a message in at most `SHORT_MAX` ASCII characters: `vote req`, `append`.
-pub fn short_name(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
+pub(crate) fn short_name(summary: &MessageSummary, cause: Option<&MessageSummary>) -> String {
     both_names(summary, cause, &ValueNames::default()).short
 }
 
@@ -132,7 +132,7 @@ fn request_names(op: Op, values: &ValueNames) -> Label {
 }
 
 /// Formats a client's operation: `read k1`, `delete k1`, or `k1=5` for a write.
-pub fn format_operation(op: Op) -> String {
+pub(crate) fn format_operation(op: Op) -> String {
     operation(op, &ValueNames::default())
 }
 

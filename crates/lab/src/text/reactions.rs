@@ -12,7 +12,7 @@ use super::decisions;
 use super::values::ValueNames;
 
 /// A message at its receiver.
-pub struct Arrival<'a> {
+pub(crate) struct Arrival<'a> {
     pub receiver: Address,
     pub from: Address,
     /// The message's name: `Accept`, `vote granted`.
@@ -26,7 +26,7 @@ pub struct Arrival<'a> {
 impl Arrival<'_> {
     /// Says what the receiver does, without a capital or a full stop.
     #[expect(clippy::too_many_lines, reason = "one sentence for each reaction")]
-    pub fn sentence(&self, reaction: Reaction) -> String {
+    pub(crate) fn sentence(&self, reaction: Reaction) -> String {
         use Reaction as R;
         let Arrival { receiver, from, name, terms, values, .. } = *self;
         let carried_or = |default| self.carried.unwrap_or(default);

@@ -19,7 +19,7 @@ pub const fn failure_reason(why: CallFailure) -> &'static str {
     }
 }
 
-pub const fn probe(probe: ProbeKind) -> &'static str {
+pub(crate) const fn probe(probe: ProbeKind) -> &'static str {
     match probe {
         ProbeKind::Readiness => "health check",
         ProbeKind::Liveness => "liveness probe",
@@ -36,7 +36,7 @@ fn probe_failure(why: ProbeFailure) -> String {
     }
 }
 
-pub fn describe_call(node: &str, event: CallEvent) -> String {
+pub(crate) fn describe_call(node: &str, event: CallEvent) -> String {
     match event {
         CallEvent::Failed { service, instance, why } => {
             format!(
@@ -60,7 +60,7 @@ pub fn describe_call(node: &str, event: CallEvent) -> String {
     }
 }
 
-pub fn describe_instance_event(instance: &str, event: InstanceEvent) -> String {
+pub(crate) fn describe_instance_event(instance: &str, event: InstanceEvent) -> String {
     match event {
         InstanceEvent::Standby => format!("{instance} is on standby"),
         InstanceEvent::Added { replicas } => {

@@ -64,7 +64,7 @@ impl ValueNames {
         self.writes.push((write, value));
     }
 
-    pub fn has_letters(&self) -> bool {
+    pub(crate) fn has_letters(&self) -> bool {
         !self.lettered.is_empty()
     }
 
@@ -87,7 +87,7 @@ impl ValueNames {
         lettered.chain(self.writes.iter().copied())
     }
 
-    pub fn is_known_write(&self, value: u64) -> bool {
+    pub(crate) fn is_known_write(&self, value: u64) -> bool {
         self.known_writes().any(|(_, written)| written == value)
     }
 
@@ -97,7 +97,7 @@ impl ValueNames {
 
     /// Returns whether the write of `one` began after the write of `other`. Returns false unless
     /// both values have a number, such as the 7 of `w7`.
-    pub fn looks_newer(&self, one: u64, other: u64) -> bool {
+    pub(crate) fn looks_newer(&self, one: u64, other: u64) -> bool {
         match (self.numbers.get(&one), self.numbers.get(&other)) {
             (Some(one_number), Some(other_number)) => one_number > other_number,
             _ => false,

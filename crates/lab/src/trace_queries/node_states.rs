@@ -101,7 +101,7 @@ impl ChangeKind {
 
 impl StateHistory {
     /// Starts a history with the nodes' states just before the record `first`.
-    pub fn up_to(session: &Session, first: EventId) -> StateHistory {
+    pub(crate) fn up_to(session: &Session, first: EventId) -> StateHistory {
         let mut changes = changes_in_milestones(session, first);
         changes.extend(changes_in_findings(session, first));
         changes.sort_by_key(|change| (change.record, change.kind.order(), change.node));
@@ -168,7 +168,7 @@ impl StateHistory {
     }
 
     /// Returns a node's state immediately after a record.
-    pub fn after(&self, node: Address, id: EventId) -> NodeState {
+    pub(crate) fn after(&self, node: Address, id: EventId) -> NodeState {
         let latest = self.changes_of(node).iter().rfind(|(changed, _)| *changed <= id);
         latest.map_or_default(|(_, state)| *state)
     }

@@ -18,10 +18,10 @@ pub struct EdgeTraffic {
     /// Call attempts sent per second.
     pub calls: f64,
     /// Call attempts per second that timed out.
-    pub timeouts: f64,
+    pub(crate) timeouts: f64,
     /// Call attempts per second that failed for a reason other than a timeout, including those that
     /// were never sent.
-    pub errors: f64,
+    pub(crate) errors: f64,
 }
 
 impl EdgeTraffic {
@@ -41,7 +41,7 @@ impl EdgeTraffic {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Visits {
     /// Requests started per second.
-    pub begun: f64,
+    pub(crate) begun: f64,
     /// Requests per second that received a response.
     pub served: f64,
     /// Requests per second that the clients gave up on.
@@ -58,7 +58,7 @@ impl Visits {
     }
 
     /// Returns the percentage of finished requests that failed.
-    pub fn bad_percent(&self) -> f64 {
+    pub(crate) fn bad_percent(&self) -> f64 {
         if self.lost > 0.0 { self.lost * 100.0 / (self.served + self.lost) } else { 0.0 }
     }
 }

@@ -18,7 +18,7 @@ pub(super) enum Faulty {
 }
 
 impl Faulty {
-    pub fn is_due_to(self, fault: &AssessedFault) -> bool {
+    pub(crate) fn is_due_to(self, fault: &AssessedFault) -> bool {
         match self {
             Faulty::Down => fault.effect == FaultEffect::NodesDown,
             Faulty::Byzantine => matches!(
@@ -28,7 +28,7 @@ impl Faulty {
         }
     }
 
-    pub fn tolerated(self, scenario: &Scenario) -> usize {
+    pub(crate) fn tolerated(self, scenario: &Scenario) -> usize {
         let bound = scenario.bound();
         usize::from(match self {
             Faulty::Down => bound.crashed,

@@ -57,7 +57,7 @@ pub enum Change {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Shift {
     /// The clock offset in microseconds. Negative values move the clock backwards.
-    pub micros: i64,
+    pub(crate) micros: i64,
 }
 
 impl Shift {

@@ -44,17 +44,17 @@ impl InvalidFault {
 
 /// Maximum delay per event on a slow node, or per message on a slow link. Anything slower is
 /// effectively down.
-pub const SLOWNESS_MAX: Span = Span::secs(60);
+pub(crate) const SLOWNESS_MAX: Span = Span::secs(60);
 
 /// Maximum request rate multiplier of a surge.
-pub const SURGE_MAX: u32 = 1_000;
+pub(crate) const SURGE_MAX: u32 = 1_000;
 /// Maximum factor by which timers can be lengthened.
-pub const TIMERS_MAX: u32 = 100;
+pub(crate) const TIMERS_MAX: u32 = 100;
 /// Maximum value of `times` in `FaultSpec::After`: how often the trigger event must occur before
 /// the deferred fault starts.
-pub const TIMES_MAX: u32 = 1_000_000;
+pub(crate) const TIMES_MAX: u32 = 1_000_000;
 /// Maximum number of requests in a burst.
-pub const BURST_MAX: u32 = 10_000;
+pub(crate) const BURST_MAX: u32 = 10_000;
 
 /// Maximum interval between two nodes in the rollout of a configuration change.
 const ROLLOUT_INTERVAL_MAX: Span = Span::secs(600);

@@ -66,7 +66,7 @@ struct Entry {
 
 /// An attempt that a breaker has allowed. Pass it to `Breaker::finish` when the attempt ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Permit {
+pub(crate) struct Permit {
     pub node: Address,
     pub is_trial: bool,
     /// The breaker's generation when the attempt began.
@@ -75,7 +75,7 @@ pub struct Permit {
 
 /// How an attempt has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
+pub(crate) enum Ending {
     Succeeded,
     Failed,
     /// The caller no longer waits for the result, which says nothing about the node.
@@ -87,7 +87,7 @@ pub enum Ending {
 pub struct Breaker {
     spec: BreakerSpec,
     /// Whether the breaker is enabled.
-    pub on: bool,
+    pub(crate) on: bool,
     /// Each circuit, keyed by node (or by `None` if one circuit covers the whole cluster). A
     /// circuit without an entry is closed and has no recorded failures.
     circuits: SmallMap<Option<Address>, Entry>,
@@ -97,7 +97,7 @@ pub struct Breaker {
 
 /// A breaker's decision on a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BreakerDecision {
+pub(crate) enum BreakerDecision {
     /// The request is allowed.
     Passes,
     /// The request is allowed as the trial request of a half-open circuit.
@@ -108,12 +108,12 @@ pub enum BreakerDecision {
 
 impl Breaker {
     /// Creates a breaker with all circuits closed.
-    pub fn new(spec: BreakerSpec, on: bool) -> Breaker {
+    pub(crate) fn new(spec: BreakerSpec, on: bool) -> Breaker {
         Breaker { spec, on, circuits: SmallMap::new(), generation: 0 }
     }
 
     /// Returns the key of the circuit for `node`: the node itself, or `None` for the whole cluster.
-    pub fn circuit(&self, node: Address) -> Option<Address> {
+    pub(crate) fn circuit(&self, node: Address) -> Option<Address> {
         match self.spec.scope {
             Scope::Node => Some(node),
             Scope::Whole => None,
@@ -137,7 +137,7 @@ impl Breaker {
     }
 
     /// Returns whether a request to `node` would be allowed, without starting a trial.
-    pub fn decision(&self, node: Address, now: Instant) -> BreakerDecision {
+    pub(crate) fn decision(&self, node: Address, now: Instant) -> BreakerDecision {
         if !self.on {
             return BreakerDecision::Passes;
         }
@@ -150,7 +150,7 @@ impl Breaker {
 
     /// Decides whether a request to `node` is allowed. An open circuit becomes half-open once its
     /// timeout has expired.
-    pub fn start_attempt(&mut self, node: Address, now: Instant) -> BreakerDecision {
+    pub(crate) fn start_attempt(&mut self, node: Address, now: Instant) -> BreakerDecision {
         let decision = self.decision(node, now);
         if decision == BreakerDecision::Trial {
             self.change_state(node, State::HalfOpen);
@@ -159,7 +159,7 @@ impl Breaker {
     }
 
     /// Starts an attempt at `node`, if its circuit allows one.
-    pub fn admit(&mut self, node: Address, now: Instant) -> Option<Permit> {
+    pub(crate) fn admit(&mut self, node: Address, now: Instant) -> Option<Permit> {
         let decision = self.start_attempt(node, now);
         let is_trial = decision == BreakerDecision::Trial;
         let permit = Permit { node, is_trial, generation: self.generation };
@@ -167,7 +167,12 @@ impl Breaker {
     }
 
     /// Records how an attempt has ended. Returns the new circuit state if it changed.
-    pub fn finish(&mut self, permit: Permit, ending: Ending, now: Instant) -> Option<Circuit> {
+    pub(crate) fn finish(
+        &mut self,
+        permit: Permit,
+        ending: Ending,
+        now: Instant,
+    ) -> Option<Circuit> {
         let node = permit.node;
         let entry = self.circuits.get(&self.circuit(node));
         let has_changed_state = entry.is_some_and(|entry| entry.since > permit.generation);
@@ -193,7 +198,7 @@ impl Breaker {
 
     /// Records a response from `node`, unless its circuit is open. Returns the new circuit state if
     /// it changed.
-    pub fn succeeded(&mut self, node: Address) -> Option<Circuit> {
+    pub(crate) fn succeeded(&mut self, node: Address) -> Option<Circuit> {
         match self.state(node) {
             // The circuit is closed and has no failures to reset.
             State::CLOSED => None,
@@ -211,7 +216,7 @@ impl Breaker {
 
     /// Records a failed attempt at `node`, unless its circuit is open. Returns the new circuit
     /// state if it changed.
-    pub fn failed(&mut self, node: Address, now: Instant) -> Option<Circuit> {
+    pub(crate) fn failed(&mut self, node: Address, now: Instant) -> Option<Circuit> {
         if !self.on {
             return None;
         }
@@ -229,13 +234,13 @@ impl Breaker {
     }
 
     /// Lists the circuits that wait for the result of a trial.
-    pub fn half_open(&self) -> impl Iterator<Item = Option<Address>> {
+    pub(crate) fn half_open(&self) -> impl Iterator<Item = Option<Address>> {
         let waiting = self.circuits.iter().filter(|(_, entry)| entry.state == State::HalfOpen);
         waiting.map(|(circuit, _)| *circuit)
     }
 
     /// Enables or disables the breaker, and closes all circuits.
-    pub fn set(&mut self, on: bool) {
+    pub(crate) fn set(&mut self, on: bool) {
         self.on = on;
         self.circuits.clear();
     }

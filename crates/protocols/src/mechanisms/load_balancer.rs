@@ -54,7 +54,7 @@ pub struct LoadBalancer {
 impl LoadBalancer {
     /// Creates a balancer over `count` nodes starting at `first`, all in rotation. If the fraction
     /// in rotation falls below `panic_threshold`, all instances are used regardless of health.
-    pub fn new(first: u16, count: u16, panic_threshold: Rate) -> LoadBalancer {
+    pub(crate) fn new(first: u16, count: u16, panic_threshold: Rate) -> LoadBalancer {
         LoadBalancer {
             first,
             count,
@@ -68,25 +68,25 @@ impl LoadBalancer {
     }
 
     /// Sets the balancing policy, and registers only the first `present` instances as endpoints.
-    pub fn with_policy(self, policy: Balancer, present: u16) -> LoadBalancer {
+    pub(crate) fn with_policy(self, policy: Balancer, present: u16) -> LoadBalancer {
         LoadBalancer { policy, deregistered: self.all().skip(present.into()).collect(), ..self }
     }
 
     /// Sets the initial round-robin position, so that different callers start with different
     /// instances.
     #[must_use]
-    pub fn from(mut self, position: u64) -> LoadBalancer {
+    pub(crate) fn from(mut self, position: u64) -> LoadBalancer {
         self.last_selected = (position % u64::from(self.count.max(1))) as u16;
         self
     }
 
     /// Lists all instances, including those out of rotation.
-    pub fn all(&self) -> impl Iterator<Item = Address> + use<> {
+    pub(crate) fn all(&self) -> impl Iterator<Item = Address> + use<> {
         (self.first..self.first + self.count).map(Address::Node)
     }
 
     /// Returns the number of instances in rotation.
-    pub fn ready(&self) -> usize {
+    pub(crate) fn ready(&self) -> usize {
         // An instance can be both unhealthy and deregistered, and must be subtracted only once.
         usize::from(self.count)
             - self.unhealthy.len()
@@ -94,12 +94,12 @@ impl LoadBalancer {
     }
 
     /// Lists the instances that are out of rotation.
-    pub fn unhealthy(&self) -> impl Iterator<Item = Address> + '_ {
+    pub(crate) fn unhealthy(&self) -> impl Iterator<Item = Address> + '_ {
         self.unhealthy.iter().copied()
     }
 
     /// Removes an instance from rotation. Returns whether it was in rotation.
-    pub fn leave(&mut self, instance: Address) -> bool {
+    pub(crate) fn leave(&mut self, instance: Address) -> bool {
         if self.deregistered.contains(&instance) {
             return false;
         }
@@ -107,12 +107,12 @@ impl LoadBalancer {
     }
 
     /// Deregisters an instance, so that it is never selected until `join` is called for it.
-    pub fn deregister(&mut self, instance: Address) {
+    pub(crate) fn deregister(&mut self, instance: Address) {
         self.deregistered.insert(instance);
     }
 
     /// Returns an instance to rotation. Returns whether it was out of rotation.
-    pub fn join(&mut self, instance: Address) -> bool {
+    pub(crate) fn join(&mut self, instance: Address) -> bool {
         self.deregistered.remove(&instance);
         self.unhealthy.remove(&instance)
     }
@@ -141,7 +141,7 @@ impl LoadBalancer {
 
     /// Returns the number of instances that may be selected, which includes unhealthy ones in a
     /// panic.
-    pub fn selectable(&self) -> usize {
+    pub(crate) fn selectable(&self) -> usize {
         self.candidates().count()
     }
 
@@ -152,7 +152,7 @@ impl LoadBalancer {
 
     /// Selects the next instance in round-robin order, skipping `avoid` if there is an alternative.
     /// Returns `None` if no instance is available.
-    pub fn next(&mut self, avoid: Option<Address>) -> Option<Address> {
+    pub(crate) fn next(&mut self, avoid: Option<Address>) -> Option<Address> {
         let Some(instance) = self.candidates().find(|instance| Some(*instance) != avoid) else {
             return self.candidates().next();
         };
@@ -161,7 +161,7 @@ impl LoadBalancer {
     }
 
     /// Returns whether there are instances to select, and `breaker` refuses them all.
-    pub fn are_all_refused(&self, breaker: &Breaker, now: Instant) -> bool {
+    pub(crate) fn are_all_refused(&self, breaker: &Breaker, now: Instant) -> bool {
         let is_refused = |instance| breaker.decision(instance, now) == BreakerDecision::Refuses;
         self.candidates().next().is_some() && self.candidates().all(is_refused)
     }
@@ -169,7 +169,7 @@ impl LoadBalancer {
     /// Selects an instance that the circuit breaker allows, skipping `avoid` if there is an
     /// alternative. `draw` returns a random number below its argument. When the attempt ends, the
     /// caller must call `finish_request`, and return the permit to the breaker.
-    pub fn select(
+    pub(crate) fn select(
         &mut self,
         avoid: Option<Address>,
         breaker: &mut Breaker,
@@ -235,14 +235,14 @@ impl LoadBalancer {
     }
 
     /// Records that an attempt at an instance has ended.
-    pub fn finish_request(&mut self, instance: Address) {
+    pub(crate) fn finish_request(&mut self, instance: Address) {
         if let Some(count) = self.outstanding.get_mut(&instance) {
             *count -= 1;
         }
     }
 
     /// Returns the number of requests in flight, if the policy counts them.
-    pub fn outstanding(&self) -> Option<usize> {
+    pub(crate) fn outstanding(&self) -> Option<usize> {
         let counts = self.outstanding.values().map(|count| *count as usize);
         (self.policy != Balancer::RoundRobin).then(|| counts.sum())
     }

@@ -45,7 +45,7 @@ pub struct Mechanism {
 }
 
 /// All fault-tolerance mechanisms, in groups such as elections, gossip and overload.
-pub static MECHANISMS: &[&[Mechanism]] = &[
+pub(crate) static MECHANISMS: &[&[Mechanism]] = &[
     &catalogue::clients::CLIENTS,
     &catalogue::elections::ELECTIONS,
     &catalogue::paxos_ballots::BALLOTS,

@@ -63,7 +63,7 @@ pub enum RetryOn {
 
 /// The limits on the retries of a call between services.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct RetryLimits {
+pub(crate) struct RetryLimits {
     /// The kinds of failure that are retried, or `None` to retry all kinds.
     pub retry_on: Option<Vec<RetryOn>>,
     /// Upper bound on the delay before a retry.
@@ -99,7 +99,7 @@ impl RetrySpec {
     }
 
     /// Returns the nominal delay before the first retry.
-    pub const fn first(self) -> Span {
+    pub(crate) const fn first(self) -> Span {
         match self {
             RetrySpec::Never => Span::ZERO,
             RetrySpec::Fixed { wait, .. } => wait,
@@ -115,26 +115,26 @@ const DOUBLINGS_MAX: u32 = 16;
 const TOKENS_PER_RETRY: u32 = 1_000_000;
 /// Capacity of the retry budget, in retries. This reserve lets a few requests be retried after an
 /// idle period.
-pub const RESERVE_TRIES: u32 = 10;
+pub(crate) const RESERVE_TRIES: u32 = 10;
 
 /// A client's retry policy: its configuration, the features that are enabled, and its retry budget.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Retry {
     spec: RetrySpec,
     /// Whether retries are enabled.
-    pub on: bool,
+    pub(crate) on: bool,
     /// Whether the delay doubles after each retry.
-    pub backs_off: bool,
+    pub(crate) backs_off: bool,
     /// Whether the delay is randomized.
-    pub jitters: bool,
+    pub(crate) jitters: bool,
     /// The budget that limits retries.
-    pub budget: Budget,
-    pub limits: Arc<RetryLimits>,
+    pub(crate) budget: Budget,
+    pub(crate) limits: Arc<RetryLimits>,
 }
 
 /// A token bucket that limits retries to a fraction of all requests.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Budget {
+pub(crate) struct Budget {
     /// Whether the budget is enforced.
     pub on: bool,
     /// Tokens that each new request adds to the retry budget.
@@ -144,7 +144,7 @@ pub struct Budget {
 
 /// The reason why a request may not be retried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NoMore {
+pub(crate) enum NoMore {
     /// The attempt limit was reached, or retries are disabled.
     Attempts,
     /// The retry budget is exhausted.
@@ -154,7 +154,7 @@ pub enum NoMore {
 impl Retry {
     /// Creates a retry policy whose retry budget allows `percent` retries per 100 requests. The
     /// two flags enable retries and the budget.
-    pub fn new(spec: RetrySpec, percent: u8, (on, has_budget): (bool, bool)) -> Retry {
+    pub(crate) fn new(spec: RetrySpec, percent: u8, (on, has_budget): (bool, bool)) -> Retry {
         let backs_off = matches!(spec, RetrySpec::Exponential { .. });
         let jitters = matches!(spec, RetrySpec::Exponential { jitter: Jitter::Full, .. });
         Retry {
@@ -172,7 +172,7 @@ impl Retry {
     }
 
     /// Creates the retry policy of a call between services.
-    pub fn with_limits(spec: RetrySpec, budget: Option<Rate>, limits: RetryLimits) -> Retry {
+    pub(crate) fn with_limits(spec: RetrySpec, budget: Option<Rate>, limits: RetryLimits) -> Retry {
         let is_enabled = true;
         let mut retry = Retry::new(spec, 0, (is_enabled, budget.is_some()));
         // A retry costs a million tokens, so a request earns the budget in parts per million.
@@ -184,7 +184,7 @@ impl Retry {
     /// Decides whether to retry a service call that failed with `why` after this many attempts. If
     /// so, charges the budget and returns the range of the retry delay. `time_left` is the time
     /// until the call's deadline.
-    pub fn retry_delay(
+    pub(crate) fn retry_delay(
         &mut self,
         attempts: u16,
         why: CallFailure,
@@ -202,7 +202,7 @@ impl Retry {
     }
 
     /// Charges the retry budget for one extra attempt. Returns `false` if the budget is exhausted.
-    pub fn spend_budget(&mut self) -> bool {
+    pub(crate) fn spend_budget(&mut self) -> bool {
         if !self.budget.on {
             return true;
         }
@@ -214,7 +214,7 @@ impl Retry {
     }
 
     /// Records a new request, which adds tokens to the budget.
-    pub fn called(&mut self) {
+    pub(crate) fn called(&mut self) {
         let capacity = TOKENS_PER_RETRY * RESERVE_TRIES;
         self.budget.tokens = (self.budget.tokens + self.budget.tokens_per_request).min(capacity);
     }
@@ -224,7 +224,7 @@ impl Retry {
     ///
     /// # Errors
     /// Fails if retries are disabled, the attempt limit is reached, or the budget is exhausted.
-    pub fn again(&mut self, attempts: u16) -> Result<RangeInclusive<Span>, NoMore> {
+    pub(crate) fn again(&mut self, attempts: u16) -> Result<RangeInclusive<Span>, NoMore> {
         if !self.on || attempts >= self.spec.attempts() {
             return Err(NoMore::Attempts);
         }

@@ -4,11 +4,11 @@
 //! switch is on.
 
 /// A Paxos acceptor stores the ballot of the value that it accepts, and not only its promise.
-pub const STORE_BALLOT: &str = "store_ballot";
+pub(crate) const STORE_BALLOT: &str = "store_ballot";
 /// A Paxos proposer proposes the highest reported value instead of its own.
 pub const ADOPT_HIGHEST: &str = "adopt_highest";
 /// A Paxos proposer ranks the reported values by their ballots, instead of taking the first.
-pub const COMPARE_BALLOTS: &str = "compare_ballots";
+pub(crate) const COMPARE_BALLOTS: &str = "compare_ballots";
 /// A Paxos acceptor refuses a proposal below its promise.
 pub const CHECK_PROMISE: &str = "check_promise";
 /// A new Raft leader commits a no-op before it serves reads.

@@ -167,7 +167,7 @@ pub struct HarmLog {
     entries: Vec<Entry>,
     /// In a service graph, the number of requests that were overdue and still pending when the run
     /// ended.
-    pub overdue_at_end: u64,
+    pub(crate) overdue_at_end: u64,
     /// The number of aborted transactions that were also slow.
     late_aborts: u64,
     /// Whether the run has transactions. If so, a refused write is an abort and counts as failed;

@@ -59,11 +59,11 @@ impl Category {
 #[derive(Debug)]
 pub struct Property {
     pub kind: &'static Kind,
-    pub guarantee: &'static str,
-    pub violation: &'static str,
+    pub(crate) guarantee: &'static str,
+    pub(crate) violation: &'static str,
     /// Whether this is a safety property. See [`Category`].
-    pub is_safety: bool,
-    pub class: Option<FailureClass>,
+    pub(crate) is_safety: bool,
+    pub(crate) class: Option<FailureClass>,
     /// The short status text that the UI shows for a violation, such as "STALE READ". `None` if the
     /// UI derives that text from the state of the run, or shows none.
     pub headline: Option<Headline>,
@@ -98,15 +98,27 @@ pub struct Headline {
 
 #[expect(clippy::unnecessary_wraps, reason = "they initialise `Property::headline`")]
 impl Headline {
-    pub const fn safety(rank: u8, text: &'static str, explanation: &'static str) -> Option<Self> {
+    pub(crate) const fn safety(
+        rank: u8,
+        text: &'static str,
+        explanation: &'static str,
+    ) -> Option<Self> {
         Some(Headline { group: HeadlineGroup::Safety, rank, text, explanation })
     }
 
-    pub const fn ongoing(rank: u8, text: &'static str, explanation: &'static str) -> Option<Self> {
+    pub(crate) const fn ongoing(
+        rank: u8,
+        text: &'static str,
+        explanation: &'static str,
+    ) -> Option<Self> {
         Some(Headline { group: HeadlineGroup::Ongoing, rank, text, explanation })
     }
 
-    pub const fn detector(rank: u8, text: &'static str, explanation: &'static str) -> Option<Self> {
+    pub(crate) const fn detector(
+        rank: u8,
+        text: &'static str,
+        explanation: &'static str,
+    ) -> Option<Self> {
         Some(Headline { group: HeadlineGroup::Detector, rank, text, explanation })
     }
 }

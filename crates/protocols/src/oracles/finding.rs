@@ -60,7 +60,7 @@ pub enum Subject {
 
 impl Subject {
     /// Creates an unordered pair of nodes.
-    pub fn pair(a: Address, b: Address) -> Subject {
+    pub(crate) fn pair(a: Address, b: Address) -> Subject {
         Subject::Pair(a.min(b), a.max(b))
     }
 }

@@ -234,7 +234,7 @@ impl Kind {
     }
 
     /// Creates the signal that reports the end of a violation at `record`.
-    pub fn cleared(&self, record: &Record, subject: Subject) -> Signal {
+    pub(crate) fn cleared(&self, record: &Record, subject: Subject) -> Signal {
         let property = self.property;
         Signal::Cleared { property, subject, at: record.at, event: record.id }
     }

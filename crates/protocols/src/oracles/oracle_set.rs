@@ -20,7 +20,7 @@ use super::{Bounds, GroundTruth, Kind, ORACLES, Oracle, Subscriptions};
 
 /// Maximum number of active findings kept per property; older ones are only counted. The finding
 /// for a failed request never clears, so the list would otherwise grow without bound.
-pub const ACTIVE_FINDINGS_MAX: usize = 256;
+pub(crate) const ACTIVE_FINDINGS_MAX: usize = 256;
 
 /// The oracles of one run and their shared ground truth. Clones are independent and cheap, because
 /// large collections are structurally shared.

@@ -12,14 +12,14 @@ pub(super) struct Subscribers([OracleIndexes; Subscriptions::KINDS]);
 
 impl Subscribers {
     /// Builds the table. An oracle's index is its position in `kinds`.
-    pub fn new(kinds: &[&Kind]) -> Subscribers {
+    pub(crate) fn new(kinds: &[&Kind]) -> Subscribers {
         Subscribers(std::array::from_fn(|bit| {
             OracleIndexes::subscribed_to(Subscriptions(1 << bit), kinds)
         }))
     }
 
     /// Returns the subscribers of `category`, which must be a single category.
-    pub fn of(&self, category: Subscriptions) -> OracleIndexes {
+    pub(crate) fn of(&self, category: Subscriptions) -> OracleIndexes {
         self.0[category.0.trailing_zeros() as usize].clone()
     }
 }
@@ -31,7 +31,7 @@ pub(super) struct OracleIndexes(u128);
 
 impl OracleIndexes {
     /// Returns the indexes `0..count`.
-    pub const fn all(count: usize) -> OracleIndexes {
+    pub(crate) const fn all(count: usize) -> OracleIndexes {
         OracleIndexes((1 << count) - 1)
     }
 

@@ -208,13 +208,13 @@ pub struct InvalidSetting {
 /// advances.
 pub const TIMER_MIN: Span = Span::millis(1);
 /// Maximum timer duration.
-pub const TIMER_MAX: Span = Span::secs(60);
+pub(crate) const TIMER_MAX: Span = Span::secs(60);
 
 /// Validates an integer setting.
 ///
 /// # Errors
 /// Fails if `found` is outside `range`.
-pub fn check_range(
+pub(crate) fn check_range(
     field: &'static str,
     found: u64,
     range: RangeInclusive<u64>,
@@ -231,7 +231,7 @@ pub fn check_range(
 ///
 /// # Errors
 /// Fails if `found` is outside `TIMER_MIN..=TIMER_MAX`.
-pub fn check_timer(field: &'static str, found: Span) -> Result<(), InvalidSetting> {
+pub(crate) fn check_timer(field: &'static str, found: Span) -> Result<(), InvalidSetting> {
     check_timer_range(field, &SpanRange(found..=found))
 }
 
@@ -239,7 +239,10 @@ pub fn check_timer(field: &'static str, found: Span) -> Result<(), InvalidSettin
 ///
 /// # Errors
 /// Fails if `found` extends outside `TIMER_MIN..=TIMER_MAX`.
-pub fn check_timer_range(field: &'static str, found: &SpanRange) -> Result<(), InvalidSetting> {
+pub(crate) fn check_timer_range(
+    field: &'static str,
+    found: &SpanRange,
+) -> Result<(), InvalidSetting> {
     if *found.0.start() >= TIMER_MIN && *found.0.end() <= TIMER_MAX {
         return Ok(());
     }

@@ -20,26 +20,26 @@ use std::collections::VecDeque;
 use faultlab_sim::{Instant, Sample, Span};
 
 /// Length of the window of recent request samples that is compared with the baseline.
-pub const RECENT_WINDOW: Span = Span::secs(2);
+pub(crate) const RECENT_WINDOW: Span = Span::secs(2);
 /// Request samples older than this are not used for the baseline.
-pub const BASELINE_AGE_MAX: Span = Span::secs(12);
+pub(crate) const BASELINE_AGE_MAX: Span = Span::secs(12);
 /// Minimum number of samples needed to compute a baseline, or to compare a node with it.
-pub const SAMPLES_MIN: usize = 10;
+pub(crate) const SAMPLES_MIN: usize = 10;
 /// Minimum number of responses for a baseline latency. The first few may all be to the quickest
 /// kind of request, next to which every other kind would look slow for ever.
 const LATENCY_SAMPLES_MIN: usize = 30;
 /// A node is anomalous if its share of failed or slow attempts exceeds the baseline by more than
 /// this many percentage points.
-pub const ANOMALY_MARGIN_PERCENT: usize = 5;
+pub(crate) const ANOMALY_MARGIN_PERCENT: usize = 5;
 /// A response counts as slow if its latency exceeds the baseline's 99th percentile by this factor.
-pub const SLOW_LATENCY_FACTOR: u64 = 3;
+pub(crate) const SLOW_LATENCY_FACTOR: u64 = 3;
 /// The latency percentile used as the baseline.
 const LATENCY_PERCENTILE: usize = 99;
 /// Maximum number of samples. The oldest are dropped first.
 const SAMPLES_MAX: usize = 8_192;
 /// An unhealthy node is considered healthy again after this long without enough request samples.
 /// Clients avoid an unhealthy node, so its recovery would otherwise never be observed.
-pub const PROBATION: Span = Span::secs(5);
+pub(crate) const PROBATION: Span = Span::secs(5);
 
 /// Detector state for one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -87,7 +87,7 @@ struct AttemptCounts {
 
 /// Detects unhealthy nodes from the outcomes and latencies that clients report for their requests.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Anomaly {
+pub(crate) struct Anomaly {
     /// The request samples that clients reported, oldest first.
     samples: VecDeque<ReceivedSample>,
     nodes: Vec<NodeHealth>,
@@ -105,7 +105,7 @@ struct Baseline {
 impl Anomaly {
     /// Creates a detector for `nodes` nodes. A status changes after `streak_threshold` consecutive
     /// evaluations that contradict it.
-    pub fn new(nodes: u16, streak_threshold: u16) -> Anomaly {
+    pub(crate) fn new(nodes: u16, streak_threshold: u16) -> Anomaly {
         Anomaly {
             samples: VecDeque::new(),
             nodes: vec![NodeHealth::default(); usize::from(nodes)],
@@ -114,7 +114,7 @@ impl Anomaly {
     }
 
     /// Records the outcome and latency of one request attempt, as reported by a client.
-    pub fn record_sample(&mut self, now: Instant, sample: Sample) {
+    pub(crate) fn record_sample(&mut self, now: Instant, sample: Sample) {
         let Some(health) = node_index(sample).and_then(|index| self.nodes.get(index)) else {
             return;
         };
@@ -128,7 +128,7 @@ impl Anomaly {
     }
 
     /// Compares each node's recent samples with the baseline and updates its status.
-    pub fn evaluate(&mut self, now: Instant) {
+    pub(crate) fn evaluate(&mut self, now: Instant) {
         while self.samples.pop_front_if(|oldest| now.since(oldest.at) > BASELINE_AGE_MAX).is_some()
         {
         }
@@ -204,7 +204,7 @@ impl Anomaly {
     }
 
     /// Returns whether the node at `index` is considered unhealthy.
-    pub fn is_unhealthy(&self, index: usize) -> bool {
+    pub(crate) fn is_unhealthy(&self, index: usize) -> bool {
         self.nodes.get(index).is_some_and(|health| health.is_unhealthy)
     }
 }

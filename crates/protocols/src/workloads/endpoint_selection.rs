@@ -9,7 +9,7 @@ use faultlab_sim::{Address, HealthMessage, Instant};
 use serde::{Deserialize, Serialize};
 
 /// Name of the switch that makes clients avoid nodes that a monitor reports as unhealthy.
-pub const EJECTION: &str = "ejection";
+pub(crate) const EJECTION: &str = "ejection";
 
 /// How a client selects the node for a request's first attempt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -26,7 +26,7 @@ pub enum EndpointPolicy {
 
 /// Selects the node for a client's next attempt.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Rotation {
+pub(crate) struct Rotation {
     node_count: u16,
     policy: EndpointPolicy,
     /// The node for the next attempt: with sticky routing the node currently in use, and otherwise
@@ -43,7 +43,7 @@ pub struct Rotation {
 impl Rotation {
     /// Creates a selector over `node_count` nodes. If `ejects_unhealthy` is set, it skips unhealthy
     /// nodes.
-    pub fn new(node_count: u16, policy: EndpointPolicy, ejects_unhealthy: bool) -> Rotation {
+    pub(crate) fn new(node_count: u16, policy: EndpointPolicy, ejects_unhealthy: bool) -> Rotation {
         let first = Address::Node(1);
         Rotation {
             node_count,
@@ -57,7 +57,7 @@ impl Rotation {
 
     /// Makes `first` the node for the next attempt, and the starting point of any later search for
     /// a responsive node.
-    pub fn begin(&mut self, first: Address) {
+    pub(crate) fn begin(&mut self, first: Address) {
         self.next = first;
         self.search_position = first;
     }
@@ -67,7 +67,7 @@ impl Rotation {
     ///
     /// If more than half of the nodes are reported as unhealthy, none is skipped: the monitor is
     /// probably wrong, and the remaining nodes could not handle the load.
-    pub fn choose(&mut self, now: Instant) -> (Address, Option<Address>) {
+    pub(crate) fn choose(&mut self, now: Instant) -> (Address, Option<Address>) {
         let preferred = self.next;
         let chosen = self.skip_ejected(preferred, now);
         if !self.is_sticky() {
@@ -115,7 +115,7 @@ impl Rotation {
 
     /// Makes `node`, which has just responded, the client's preferred node. Does nothing unless
     /// routing is sticky.
-    pub fn prefer(&mut self, node: Address) {
+    pub(crate) fn prefer(&mut self, node: Address) {
         if self.is_sticky() {
             self.begin(node);
         }
@@ -123,7 +123,7 @@ impl Rotation {
 
     /// Makes `node`, the target of a redirect, the client's preferred node. Does nothing unless
     /// routing is sticky.
-    pub fn follow(&mut self, node: Address) {
+    pub(crate) fn follow(&mut self, node: Address) {
         if self.is_sticky() {
             self.next = node;
         }
@@ -135,14 +135,14 @@ impl Rotation {
     /// The search continues after `search_position`, not after `node`. For example, if n2 redirects
     /// the client to n1, which fails, the client tries n3 next. Going back to n2 could repeat
     /// forever, because a partitioned n2 would keep redirecting to its old leader.
-    pub fn leave(&mut self, node: Address) {
+    pub(crate) fn leave(&mut self, node: Address) {
         if self.is_sticky() && self.next == node {
             self.begin(next_node(self.search_position, self.node_count));
         }
     }
 
     /// Applies a monitor's health report.
-    pub fn apply_health_report(&mut self, health_message: HealthMessage, now: Instant) {
+    pub(crate) fn apply_health_report(&mut self, health_message: HealthMessage, now: Instant) {
         match health_message {
             // The node is unhealthy for the next `ttl`, unless the report is renewed.
             HealthMessage::Unhealthy(node @ Address::Node(number), ttl)
@@ -158,12 +158,12 @@ impl Rotation {
     }
 
     /// Sets whether nodes that a monitor reports as unhealthy are skipped.
-    pub fn set_ejects(&mut self, on: bool) {
+    pub(crate) fn set_ejects(&mut self, on: bool) {
         self.ejects_unhealthy = on;
     }
 
     /// Returns whether nodes that a monitor reports as unhealthy are skipped.
-    pub const fn ejects_unhealthy(&self) -> bool {
+    pub(crate) const fn ejects_unhealthy(&self) -> bool {
         self.ejects_unhealthy
     }
 }

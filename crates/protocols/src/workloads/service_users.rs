@@ -29,7 +29,7 @@ use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
 
 /// Maximum number of user requests in progress at once. Further requests are dropped.
-pub const OPEN_MAX: usize = 100_000;
+pub(crate) const OPEN_MAX: usize = 100_000;
 /// Time after which a call attempt fails if the dependency has no instance to send it to.
 const NO_INSTANCE_DELAY: Span = Span::millis(1);
 /// The name under which the load balancer's health check appears in the trace.

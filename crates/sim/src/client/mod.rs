@@ -380,7 +380,7 @@ impl ClientTimer {
     }
 
     /// Returns whether the timer is a timeout for an expected response.
-    pub const fn awaits(self) -> bool {
+    pub(crate) const fn awaits(self) -> bool {
         matches!(
             self,
             ClientTimer::AttemptTimeout { .. }

@@ -65,12 +65,12 @@ impl ClientOutbox {
     }
 
     /// Replaces the random number generator for later events.
-    pub fn reseed(&mut self, rng: KeyedRng) {
+    pub(crate) fn reseed(&mut self, rng: KeyedRng) {
         self.rng = rng;
     }
 
     /// Resets the outbox for handling the next event, keeping its allocation.
-    pub fn reset(&mut self, now: Instant, identity: Identity) {
+    pub(crate) fn reset(&mut self, now: Instant, identity: Identity) {
         self.now = now;
         self.identity = identity;
         self.random_draws = 0;
@@ -123,18 +123,18 @@ impl ClientOutbox {
         self.call_events.push(event);
     }
 
-    pub fn take_call_events(&mut self) -> Vec<CallEvent> {
+    pub(crate) fn take_call_events(&mut self) -> Vec<CallEvent> {
         std::mem::take(&mut self.call_events)
     }
 
     /// Takes the collected effects out of the outbox, so that the simulator can apply them.
-    pub fn take_effects(&mut self) -> Vec<ClientEffect> {
+    pub(crate) fn take_effects(&mut self) -> Vec<ClientEffect> {
         std::mem::take(&mut self.effects)
     }
 
     /// Puts the effect buffer back into the outbox, so that its allocation is reused for the next
     /// event.
-    pub fn restore_buffer(&mut self, effects: Vec<ClientEffect>) {
+    pub(crate) fn restore_buffer(&mut self, effects: Vec<ClientEffect>) {
         self.effects = effects;
     }
 

@@ -16,7 +16,7 @@ impl<K, V> Default for Table<K, V> {
 }
 
 impl<K: Copy + Eq + Hash, V> Table<K, V> {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 
@@ -25,7 +25,7 @@ impl<K: Copy + Eq + Hash, V> Table<K, V> {
         self.0.find(hash(key), |(stored, _)| *stored == key).map(|(_, value)| value)
     }
 
-    pub fn get_mut(&mut self, key: K) -> Option<&mut V> {
+    pub(crate) fn get_mut(&mut self, key: K) -> Option<&mut V> {
         self.0.find_mut(hash(key), |(stored, _)| *stored == key).map(|(_, value)| value)
     }
 
@@ -39,7 +39,7 @@ impl<K: Copy + Eq + Hash, V> Table<K, V> {
     }
 
     #[inline]
-    pub fn remove(&mut self, key: K) -> Option<V> {
+    pub(crate) fn remove(&mut self, key: K) -> Option<V> {
         let entry = self.0.find_entry(hash(key), |(stored, _)| *stored == key).ok()?;
         let ((_, value), _) = entry.remove();
         Some(value)

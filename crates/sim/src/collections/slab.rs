@@ -9,28 +9,28 @@ use std::ops::{Index, IndexMut};
 /// A slab: stores values in a vector and identifies them by index. The most recently freed index is
 /// reused first.
 #[derive(Clone, Debug)]
-pub struct Slab<T> {
+pub(crate) struct Slab<T> {
     entries: Vec<Option<T>>,
     free: Vec<u32>,
 }
 
 impl<T> Slab<T> {
-    pub const fn new() -> Self {
+    pub(crate) const fn new() -> Self {
         Slab { entries: Vec::new(), free: Vec::new() }
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.entries.len() - self.free.len()
     }
 
     /// Returns the largest number of items that were ever stored at once.
-    pub fn peak_len(&self) -> usize {
+    pub(crate) fn peak_len(&self) -> usize {
         self.entries.len()
     }
 
     /// Stores a value and returns its index.
     #[inline(always)]
-    pub fn insert(&mut self, value: T) -> u32 {
+    pub(crate) fn insert(&mut self, value: T) -> u32 {
         let slot = self.free.pop().unwrap_or_else(|| self.grow());
         // Store `value` and forget the slot's old content. That content is always `None`, so
         // nothing leaks, and forgetting it saves the check for whether it needs to be dropped.
@@ -45,7 +45,7 @@ impl<T> Slab<T> {
     }
 
     #[inline(always)]
-    pub fn remove(&mut self, slot: u32) -> T {
+    pub(crate) fn remove(&mut self, slot: u32) -> T {
         self.free.push(slot);
         self.entries[slot as usize].take().expect("a slot is freed only once")
     }

@@ -42,7 +42,7 @@ impl<K, V> SmallMap<K, V> {
         Pairs { keys: self.keys.iter(), values: self.values.iter() }
     }
 
-    pub fn iter_mut(&mut self) -> Pairs<slice::Iter<'_, K>, slice::IterMut<'_, V>> {
+    pub(crate) fn iter_mut(&mut self) -> Pairs<slice::Iter<'_, K>, slice::IterMut<'_, V>> {
         Pairs { keys: self.keys.iter(), values: self.values.iter_mut() }
     }
 

@@ -45,7 +45,7 @@ pub fn format_value(value: u64) -> String {
 
 /// Formats a value as `format_value` does, but uses `custom_name` for the original, unforged value
 /// if it returns a name.
-pub fn format_value_with(value: u64, custom_name: &dyn Fn(u64) -> Option<String>) -> String {
+pub(crate) fn format_value_with(value: u64, custom_name: &dyn Fn(u64) -> Option<String>) -> String {
     // Prefer the reading with the fewest forgeries.
     (0..=MARKS_MAX)
         .find_map(|forgeries| format_forged(value, forgeries, custom_name))

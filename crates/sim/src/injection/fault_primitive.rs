@@ -379,7 +379,7 @@ impl FaultPrimitive {
     }
 
     /// Returns whether this primitive makes a crash erase the whole disk.
-    pub const fn is_disk_wipe(&self) -> bool {
+    pub(crate) const fn is_disk_wipe(&self) -> bool {
         matches!(self, FaultPrimitive::Disk { durability: CrashDurability::Wiped, .. })
     }
 

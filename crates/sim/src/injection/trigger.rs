@@ -85,7 +85,7 @@ impl Choice {
 
 /// An injected fault that is waiting for its trigger.
 #[derive(Clone, Debug)]
-pub struct AwaitingTrigger {
+pub(crate) struct AwaitingTrigger {
     pub fault: FaultId,
     /// The trace record of the injection.
     pub injected: EventId,
@@ -96,7 +96,7 @@ pub struct AwaitingTrigger {
 
 /// A node's most recent vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Vote {
+pub(crate) enum Vote {
     /// A vote for this candidate.
     For(Address),
     /// A yes vote on a transaction.
@@ -105,7 +105,7 @@ pub enum Vote {
 
 impl ProtocolEvent {
     /// Returns the vote that this event reports, if any.
-    pub const fn vote(&self) -> Option<Vote> {
+    pub(crate) const fn vote(&self) -> Option<Vote> {
         match self {
             ProtocolEvent::Voted { candidate, .. } => Some(Vote::For(*candidate)),
             ProtocolEvent::TransactionVoted { yes: true, .. } => Some(Vote::Yes),
@@ -117,7 +117,7 @@ impl ProtocolEvent {
 impl Kernel {
     /// Counts a protocol event from node `me`, such as a vote or a commit, towards the triggers of
     /// deferred faults. A deferred fault starts once its trigger event has occurred often enough.
-    pub fn check_node_triggers(&mut self, me: Address, event: &ProtocolEvent) {
+    pub(crate) fn check_node_triggers(&mut self, me: Address, event: &ProtocolEvent) {
         if self.awaiting_trigger.is_empty() {
             return;
         }
@@ -148,7 +148,7 @@ impl Kernel {
 
     /// If a client reports a retry or an acknowledged write, counts it towards the triggers of
     /// deferred faults. A deferred fault starts once its trigger event has occurred often enough.
-    pub fn check_client_triggers(&mut self, report: &ClientReport) {
+    pub(crate) fn check_client_triggers(&mut self, report: &ClientReport) {
         match report {
             ClientReport::Retried { .. } => self.count_trigger(TriggerEvent::Retries),
             ClientReport::Returned { outcome: Outcome::Written, .. } => {
@@ -161,7 +161,7 @@ impl Kernel {
     /// Counts one occurrence of `event` for each deferred fault that is waiting for it. If this was
     /// the last occurrence that a fault needed, the fault starts after the events already queued
     /// for this instant.
-    pub fn count_trigger(&mut self, event: TriggerEvent) {
+    pub(crate) fn count_trigger(&mut self, event: TriggerEvent) {
         for awaited in &mut self.awaiting_trigger {
             if awaited.remaining.event == event {
                 awaited.remaining.times = awaited.remaining.times.saturating_sub(1);
@@ -178,7 +178,7 @@ impl Kernel {
 
     /// Returns the nodes that match `choice` now, such as two followers. Crashed nodes are skipped.
     /// Returns `None` if there is no leader or no node matches.
-    pub fn resolve_choice(&self, choice: Choice) -> Option<Vec<Address>> {
+    pub(crate) fn resolve_choice(&self, choice: Choice) -> Option<Vec<Address>> {
         let leader = self.leader()?;
         let followers = (1..=self.node_count as u16).map(Address::Node).filter(|node| {
             self.nodes[node.index()].process_state != ProcessState::Down && *node != leader

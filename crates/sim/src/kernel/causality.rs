@@ -79,7 +79,7 @@ impl Kernel {
     /// only later. `applied` is the record that applied the fault, or `None` if no fault was
     /// involved. Each fault is noted once, and only if the run collects such notes (`self.names`).
     #[inline]
-    pub fn note_influence(&mut self, record: EventId, applied: Option<EventId>) {
+    pub(crate) fn note_influence(&mut self, record: EventId, applied: Option<EventId>) {
         if let Some(applied) = applied
             && let Some(names) = &mut self.names
             && !names.influencers.contains(&applied)
@@ -93,7 +93,7 @@ impl Kernel {
     /// the sink does not keep the record. `because` computes the causes, and runs only in a full
     /// trace.
     #[inline]
-    pub fn emit(
+    pub(crate) fn emit(
         &mut self,
         sink: &mut TraceSink,
         who: Option<Address>,

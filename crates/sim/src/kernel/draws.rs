@@ -30,7 +30,7 @@ pub(super) const REPLAYS: u64 = 7;
 /// Which old message it resends.
 pub(super) const REPLAYED_MESSAGE: u64 = 8;
 /// The `Busy` response to a request that a node sheds.
-pub const BUSY_RESPONSE: u64 = 9;
+pub(crate) const BUSY_RESPONSE: u64 = 9;
 /// Whether a fault makes a service respond with an error.
 pub(super) const RESPONDS_WITH_ERROR: u64 = 9;
 /// Whether a corruption fault flips a bit.

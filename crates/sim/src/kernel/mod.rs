@@ -166,7 +166,7 @@ pub(super) struct Kernel {
 
 impl Kernel {
     /// Starts the nodes, then the clients and monitors, at time zero.
-    pub fn new(setup: KernelSetup, sink: &mut TraceSink) -> Kernel {
+    pub(crate) fn new(setup: KernelSetup, sink: &mut TraceSink) -> Kernel {
         let rng = KeyedRng::new(setup.seed);
         let mut kernel = Kernel {
             program: setup.program,

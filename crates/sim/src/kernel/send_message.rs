@@ -44,7 +44,7 @@ const fn in_flight_max(nodes: usize) -> usize {
 impl Kernel {
     /// Sends a protocol message from a node.
     #[inline]
-    pub fn send_protocol_message(
+    pub(crate) fn send_protocol_message(
         &mut self,
         me: Address,
         to: Address,
@@ -135,7 +135,7 @@ impl Kernel {
     }
 
     /// Sends a message, or holds it until the sender's preceding writes are durable.
-    pub fn send(&mut self, envelope: Envelope, causes: SendCauses, sink: &mut TraceSink) {
+    pub(crate) fn send(&mut self, envelope: Envelope, causes: SendCauses, sink: &mut TraceSink) {
         let released_by = match self.departure(&envelope) {
             Departure::Now => None,
             Departure::NowByFault(applied) => Some(applied),
@@ -228,7 +228,12 @@ impl Kernel {
 
     /// Sends the messages that were waiting for disk writes that are now durable. `synced` is the
     /// trace event that completed those writes.
-    pub fn send_held_messages(&mut self, me: Address, synced: EventId, sink: &mut TraceSink) {
+    pub(crate) fn send_held_messages(
+        &mut self,
+        me: Address,
+        synced: EventId,
+        sink: &mut TraceSink,
+    ) {
         loop {
             let node = &mut self.nodes[me.index()];
             let last_synced = node.last_synced;
@@ -257,7 +262,7 @@ impl Kernel {
 
     /// Records a send and puts the message on its link.
     #[inline]
-    pub fn transmit(
+    pub(crate) fn transmit(
         &mut self,
         mut envelope: Envelope,
         because: &dyn Fn() -> Causes,

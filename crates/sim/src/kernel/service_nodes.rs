@@ -85,7 +85,7 @@ impl Degradation {
 
 /// A service's current degradations (such as a full queue), oldest first.
 #[derive(Clone, Debug, Default)]
-pub struct Degradations(Vec<ActiveDegradation>);
+pub(crate) struct Degradations(Vec<ActiveDegradation>);
 
 #[derive(Clone, Debug)]
 struct ActiveDegradation {
@@ -96,7 +96,7 @@ struct ActiveDegradation {
 
 impl Degradations {
     /// Returns the time and the trace event at which the service's oldest degradation began.
-    pub fn oldest(&self) -> Option<(Instant, EventId)> {
+    pub(crate) fn oldest(&self) -> Option<(Instant, EventId)> {
         self.0.first().map(|active| (active.since, active.began))
     }
 
@@ -108,7 +108,7 @@ impl Degradations {
     }
 
     /// Iterates over the trace events at which the service's current degradations began.
-    pub fn start_events(&self) -> impl Iterator<Item = EventId> {
+    pub(crate) fn start_events(&self) -> impl Iterator<Item = EventId> {
         self.0.iter().map(|active| active.began)
     }
 }

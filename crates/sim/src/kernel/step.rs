@@ -23,7 +23,7 @@ use crate::trace::{CausalParent, Causes, DropReason, EventId, EventKind, TraceSi
 impl Kernel {
     /// Counts an event as processed, and mixes it into the run's hash. Virtual time advances only
     /// for events that are counted.
-    pub fn count_event(&mut self, identity: Identity) {
+    pub(crate) fn count_event(&mut self, identity: Identity) {
         self.event_count += 1;
         self.update_digest(self.now.0 ^ identity.0);
     }
@@ -135,7 +135,7 @@ impl Kernel {
     }
 
     /// Drops a message on arrival at its receiver, and counts the drop as a processed event.
-    pub fn drop_at_receiver(
+    pub(crate) fn drop_at_receiver(
         &mut self,
         envelope: &Envelope,
         why: DropReason,
@@ -149,7 +149,7 @@ impl Kernel {
     /// Passes a message to its receiver, unless a fault at the receiver drops, delays or rejects
     /// it.
     #[inline]
-    pub fn deliver(&mut self, mut envelope: Envelope, sink: &mut TraceSink) {
+    pub(crate) fn deliver(&mut self, mut envelope: Envelope, sink: &mut TraceSink) {
         if let Some((fault, applied)) = self.omitted_on_receipt(&envelope) {
             self.drop_at_receiver(&envelope, DropReason::Fault(fault), Some(applied), sink);
             return;
@@ -327,7 +327,7 @@ impl Kernel {
         true
     }
 
-    pub fn fire_timer(&mut self, me: Address, timer: TimerKey, sink: &mut TraceSink) {
+    pub(crate) fn fire_timer(&mut self, me: Address, timer: TimerKey, sink: &mut TraceSink) {
         let fired = self.program.disarm(me.index(), timer);
         let (armed, kind) = fired.expect("a timer that runs out is armed");
         let identity = armed.identity;
@@ -343,7 +343,12 @@ impl Kernel {
         );
     }
 
-    pub fn fire_client_timer(&mut self, me: Address, timer: ClientTimer, sink: &mut TraceSink) {
+    pub(crate) fn fire_client_timer(
+        &mut self,
+        me: Address,
+        timer: ClientTimer,
+        sink: &mut TraceSink,
+    ) {
         let index = self.member_index(me);
         let timers = &mut self.client_hosts[index].timers;
         // Canceling or rescheduling a client's timer leaves its old entry in the event queue.
@@ -362,7 +367,7 @@ impl Kernel {
 
     /// Acknowledges a node's writes up to `write_id`, sends the messages that waited for them, and
     /// tells the protocol. `saved` is the trace record of the write.
-    pub fn complete_sync(
+    pub(crate) fn complete_sync(
         &mut self,
         me: Address,
         write_id: WriteId,

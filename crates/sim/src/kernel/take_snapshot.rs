@@ -31,12 +31,12 @@ use crate::time::{Instant, Span};
 
 /// The numbers that stand for the kinds of `Outcome` in the summary of a response.
 mod outcome_code {
-    pub const NO_VALUE: u64 = 0;
-    pub const VALUE: u64 = 1;
-    pub const WRITTEN: u64 = 2;
-    pub const REFUSED: u64 = 3;
-    pub const BUSY: u64 = 4;
-    pub const REDIRECT: u64 = 5;
+    pub(crate) const NO_VALUE: u64 = 0;
+    pub(crate) const VALUE: u64 = 1;
+    pub(crate) const WRITTEN: u64 = 2;
+    pub(crate) const REFUSED: u64 = 3;
+    pub(crate) const BUSY: u64 = 4;
+    pub(crate) const REDIRECT: u64 = 5;
 }
 
 fn describe_request(call: CallId, op: Op) -> MessageSummary {
@@ -107,7 +107,7 @@ fn describe_health_message(health_message: HealthMessage) -> MessageSummary {
 
 impl Kernel {
     /// Summarizes a message payload for the trace and the display.
-    pub fn describe(&self, payload: Payload) -> MessageSummary {
+    pub(crate) fn describe(&self, payload: Payload) -> MessageSummary {
         match payload {
             Payload::Peer(handle) => self.program.describe(handle),
             Payload::Request(call, op) => describe_request(call, op),

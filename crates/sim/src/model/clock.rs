@@ -22,20 +22,20 @@ impl Clock {
     pub const DRIFT_PPM_MIN: i32 = -500_000;
 
     /// Returns the offset from true time, in microseconds.
-    pub fn offset_us(&self, now: Instant) -> i64 {
+    pub(crate) fn offset_us(&self, now: Instant) -> i64 {
         let elapsed = i128::from(now.since(self.drift_changed_at).0);
         let drifted_us = elapsed * i128::from(self.drift_ppm) / 1_000_000;
         self.offset_us + drifted_us as i64
     }
 
     /// Returns the drift in parts per million.
-    pub fn drift_ppm(&self) -> i32 {
+    pub(crate) fn drift_ppm(&self) -> i32 {
         self.drift_ppm
     }
 
     /// Returns the local time, saturating at zero.
     #[inline]
-    pub fn read(&self, now: Instant) -> Instant {
+    pub(crate) fn read(&self, now: Instant) -> Instant {
         if self.offset_us == 0 && self.drift_ppm == 0 {
             return now;
         }
@@ -44,7 +44,7 @@ impl Clock {
 
     /// Returns the node's monotonic time, which drifts but ignores jumps.
     #[inline]
-    pub fn monotonic(&self, now: Instant) -> Instant {
+    pub(crate) fn monotonic(&self, now: Instant) -> Instant {
         if self.stepped_us == 0 {
             return self.read(now);
         }
@@ -57,7 +57,7 @@ impl Clock {
     ///
     /// Rounds up, so that a timer never expires early on the node's clock. Otherwise a node that
     /// rearms the timer for the remaining time could loop forever on zero-length waits.
-    pub fn stretch(&self, local: Span) -> Span {
+    pub(crate) fn stretch(&self, local: Span) -> Span {
         if self.drift_ppm == 0 {
             return local;
         }
@@ -66,13 +66,13 @@ impl Clock {
     }
 
     /// Makes the clock jump by `step_us` microseconds, which may be negative.
-    pub fn step(&mut self, step_us: i64) {
+    pub(crate) fn step(&mut self, step_us: i64) {
         self.offset_us = self.offset_us.saturating_add(step_us);
         self.stepped_us = self.stepped_us.saturating_add(step_us);
     }
 
     /// Makes the clock drift by `drift_ppm` parts per million from `now` on.
-    pub fn drift(&mut self, now: Instant, drift_ppm: i32) {
+    pub(crate) fn drift(&mut self, now: Instant, drift_ppm: i32) {
         self.offset_us = self.offset_us(now);
         self.drift_changed_at = now;
         self.drift_ppm = drift_ppm.clamp(Clock::DRIFT_PPM_MIN, Clock::DRIFT_PPM_MAX);

@@ -31,7 +31,7 @@ pub struct DiskSpec {
 }
 
 impl DiskSpec {
-    pub const fn durability(&self) -> CrashDurability {
+    pub(crate) const fn durability(&self) -> CrashDurability {
         self.durability
     }
 }
@@ -98,7 +98,7 @@ impl<P: Protocol> Disk<P> {
     }
 
     /// Returns the durable state as it will be once any corruption has been repaired.
-    pub fn intact(&self) -> Option<&P::Stable> {
+    pub(crate) fn intact(&self) -> Option<&P::Stable> {
         self.mirror.as_ref().or(self.stable.as_ref())
     }
 
@@ -112,7 +112,7 @@ impl<P: Protocol> Disk<P> {
         WriteId(self.synced.0 + self.pending.len() as u64)
     }
 
-    pub fn kept_up_to(&self) -> Option<WriteId> {
+    pub(crate) fn kept_up_to(&self) -> Option<WriteId> {
         self.kept_up_to
     }
 
@@ -123,7 +123,7 @@ impl<P: Protocol> Disk<P> {
     }
 
     /// Returns the number of writes that are not durable, including acknowledged ones in the cache.
-    pub fn unstable(&self, now: Instant) -> u64 {
+    pub(crate) fn unstable(&self, now: Instant) -> u64 {
         let cached = self.cached.iter().filter(|(due, _)| *due > now).count();
         (cached + self.pending.len()) as u64
     }
@@ -144,7 +144,7 @@ impl<P: Protocol> Disk<P> {
 
     /// Acknowledges all writes up to `up_to`, but keeps them in the volatile cache until `due`.
     /// Returns whether any write was newly acknowledged.
-    pub fn cache(&mut self, up_to: WriteId, due: Instant) -> bool {
+    pub(crate) fn cache(&mut self, up_to: WriteId, due: Instant) -> bool {
         let before = self.synced;
         while self.synced < up_to {
             let Some(delta) = self.pending.pop_front() else { break };
@@ -156,7 +156,7 @@ impl<P: Protocol> Disk<P> {
 
     /// Flushes writes from the disk's volatile cache to durable storage, if their flush time is
     /// `now` or earlier.
-    pub fn settle(&mut self, now: Instant) {
+    pub(crate) fn settle(&mut self, now: Instant) {
         while let Some((_, delta)) = self.cached.pop_front_if(|(due, _)| *due <= now) {
             self.persist(&delta);
         }
@@ -170,7 +170,7 @@ impl<P: Protocol> Disk<P> {
     }
 
     /// Flips one bit of the durable state. Returns `false` if there was nothing to flip.
-    pub fn flip(&mut self, bit: u64) -> bool {
+    pub(crate) fn flip(&mut self, bit: u64) -> bool {
         let Some(stable) = &mut self.stable else { return false };
         let before = stable.clone();
         let flipped = P::flip(Flip::Stable(stable), bit);
@@ -182,12 +182,12 @@ impl<P: Protocol> Disk<P> {
 
     /// Returns whether the durable state passes its checksum. No checksum is computed: the mirror
     /// exists exactly while the state is corrupt.
-    pub fn is_sound(&self) -> bool {
+    pub(crate) fn is_sound(&self) -> bool {
         self.mirror.is_none()
     }
 
     /// Repairs corruption by restoring the mirror's copy.
-    pub fn repair(&mut self) {
+    pub(crate) fn repair(&mut self) {
         if let Some(mirror) = self.mirror.take() {
             self.stable = Some(mirror);
         }
@@ -224,7 +224,7 @@ impl<P: Protocol> Disk<P> {
 }
 
 /// The object-safe interface through which the kernel uses a disk.
-pub trait AnyDisk {
+pub(crate) trait AnyDisk {
     /// Acknowledges all writes up to sequence number `up_to`. They stay in the disk's volatile
     /// cache until `cached_until`, or become durable immediately if that is `None`. Returns the
     /// latest acknowledged sequence number, or `None` if there was no new write.

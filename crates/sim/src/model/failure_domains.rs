@@ -69,7 +69,7 @@ impl NodeLocation {
 
 /// How far apart two nodes are: in the same zone, in the same region or in different regions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Distance {
+pub(crate) enum Distance {
     /// In the same zone.
     Near,
     /// In different zones of the same region.
@@ -95,7 +95,7 @@ impl Topology {
     }
 
     /// Returns the locations of all nodes, in node order.
-    pub fn locations(&self) -> Arc<[NodeLocation]> {
+    pub(crate) fn locations(&self) -> Arc<[NodeLocation]> {
         self.locations.clone()
     }
 
@@ -112,7 +112,12 @@ impl Topology {
 
     /// Returns the nodes in `1..=node_count` that share a failure domain with any of the given
     /// nodes, including those nodes themselves.
-    pub fn sharing(&self, domain: Domain, targets: &[Address], node_count: u16) -> Vec<Address> {
+    pub(crate) fn sharing(
+        &self,
+        domain: Domain,
+        targets: &[Address],
+        node_count: u16,
+    ) -> Vec<Address> {
         let target_domains: Vec<String> =
             targets.iter().map(|node| self.location_or_default(*node).name(domain)).collect();
         let all_nodes = (1..=node_count).map(Address::Node);
@@ -127,7 +132,7 @@ impl Topology {
 
     /// Returns whether two addresses are in the same zone, in different zones or in different
     /// regions.
-    pub fn distance(&self, a: Address, b: Address) -> Distance {
+    pub(crate) fn distance(&self, a: Address, b: Address) -> Distance {
         if self.is_single_zone {
             return Distance::Near;
         }

@@ -47,7 +47,7 @@ pub fn tail(drawn: u64, mean: Span) -> Span {
 impl Latency {
     /// Samples a latency.
     #[inline(always)]
-    pub fn draw(&self, rng: KeyedRng, identity: Identity, purpose: Purpose) -> Span {
+    pub(crate) fn draw(&self, rng: KeyedRng, identity: Identity, purpose: Purpose) -> Span {
         match *self {
             Latency::Fixed(span) => span,
             Latency::Uniform(low, high) => rng.span(identity, purpose, &(low..=high)),
@@ -136,7 +136,7 @@ impl Network {
     /// Returns the latency distribution between two addresses, which depends on whether they share
     /// a zone or region.
     #[inline]
-    pub fn between(&self, topology: &Topology, a: Address, b: Address) -> &Latency {
+    pub(crate) fn between(&self, topology: &Topology, a: Address, b: Address) -> &Latency {
         if self.cross_zone.is_none() && self.cross_region.is_none() {
             return &self.latency;
         }
@@ -151,7 +151,7 @@ impl Network {
 
 /// An active fault on one directed link.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Overlay {
+pub(crate) struct Overlay {
     /// The fault that impairs the link.
     pub fault: FaultId,
     /// The trace event that recorded when this link impairment was applied.
@@ -227,31 +227,31 @@ impl LinkFault {
 /// They are stored per group instead of per link: a partition of 1,000 nodes affects half a million
 /// links, which would make cloning a world expensive.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Overlays(Vec<LinkFault>);
+pub(crate) struct Overlays(Vec<LinkFault>);
 
 impl Overlays {
     /// Returns whether no link is impaired.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Impairs every directed link from one group to another.
-    pub fn hold(&mut self, from: &[Address], to: &[Address], overlay: Overlay) {
+    pub(crate) fn hold(&mut self, from: &[Address], to: &[Address], overlay: Overlay) {
         self.0.push(LinkFault { from: AddressSet::new(from), to: AddressSet::new(to), overlay });
     }
 
     /// Removes all impairments caused by `fault`.
-    pub fn release(&mut self, fault: FaultId) {
+    pub(crate) fn release(&mut self, fault: FaultId) {
         self.0.retain(|link_fault| link_fault.overlay.fault != fault);
     }
 
     /// Iterates over the impairments of a directed link, oldest first.
-    pub fn on(&self, from: Address, to: Address) -> impl Iterator<Item = &Overlay> {
+    pub(crate) fn on(&self, from: Address, to: Address) -> impl Iterator<Item = &Overlay> {
         self.0.iter().filter(move |fault| fault.covers(from, to)).map(|fault| &fault.overlay)
     }
 
     /// Returns one entry per link and impairment, sorted by sender and receiver.
-    pub fn list(&self) -> Vec<(Address, Address, &Overlay)> {
+    pub(crate) fn list(&self) -> Vec<(Address, Address, &Overlay)> {
         let mut links = Vec::new();
         for LinkFault { from, to, overlay } in &self.0 {
             for sender in from.members() {

@@ -74,11 +74,11 @@ impl CrashDurability {
 /// Capacity of a paused node's inbox. Further messages are dropped.
 pub const INBOX_MAX: usize = 10_000;
 /// Number of recent message losses that a node keeps as possible causes of timeouts.
-pub const LOSSES_MAX: usize = 256;
+pub(crate) const LOSSES_MAX: usize = 256;
 
 /// An armed timer.
 #[derive(Clone, Copy, Debug)]
-pub struct ArmedTimer {
+pub(crate) struct ArmedTimer {
     /// When the timer expires, in simulator time rather than on the node's local clock.
     pub due: Instant,
     /// The hash that identifies this timer. Random values for the timer are derived from it.
@@ -101,12 +101,12 @@ pub struct ArmedTimer {
 impl ArmedTimer {
     /// A sentinel for the `scheduled_for` field. It means that the timer has expired, but its node
     /// is paused or busy and has not handled it yet.
-    pub const PARKED: Instant = Instant(u64::MAX);
+    pub(crate) const PARKED: Instant = Instant(u64::MAX);
 
     /// Reschedules the timer with the expiry in `armed`. Returns `true` if the timer can keep its
     /// existing entry in the event queue, because that entry is still pending and is not later than
     /// the new expiry.
-    pub fn reschedule(&mut self, armed: &ArmedTimer) -> bool {
+    pub(crate) fn reschedule(&mut self, armed: &ArmedTimer) -> bool {
         let now = armed.armed_at;
         let is_entry_pending = self.scheduled_for > now;
         let keeps_entry = is_entry_pending && self.scheduled_for <= armed.due;
@@ -118,7 +118,7 @@ impl ArmedTimer {
 
 /// Why a node sent a message.
 #[derive(Clone, Copy, Debug)]
-pub struct SendCauses {
+pub(crate) struct SendCauses {
     /// The event that the node was handling.
     pub handled: EventId,
     /// The fault event that altered or delayed the message.
@@ -127,7 +127,7 @@ pub struct SendCauses {
 
 /// An outgoing message that is waiting for a disk write.
 #[derive(Clone, Debug)]
-pub struct HeldMessage {
+pub(crate) struct HeldMessage {
     /// The disk write that must be durable before the message is sent.
     pub awaited_write: WriteId,
     pub causes: SendCauses,
@@ -136,7 +136,7 @@ pub struct HeldMessage {
 
 /// A lost or delayed message that may explain a timeout at this node.
 #[derive(Clone, Copy, Debug)]
-pub struct MissedMessage {
+pub(crate) struct MissedMessage {
     /// When the message was dropped or delayed.
     pub at: Instant,
     /// The event that dropped or delayed the message.
@@ -148,7 +148,7 @@ pub struct MissedMessage {
 
 /// The protocol-independent state of a node.
 #[derive(Clone, Debug)]
-pub struct Node {
+pub(crate) struct Node {
     pub clock: Clock,
     pub process_state: ProcessState,
     /// Increases with each crash and restart, so that events for an earlier incarnation can be
@@ -208,7 +208,7 @@ pub struct Node {
 
 impl Node {
     /// Creates a node that is up but has not booted.
-    pub fn new(durability: CrashDurability) -> Self {
+    pub(crate) fn new(durability: CrashDurability) -> Self {
         Node {
             clock: Clock::default(),
             process_state: ProcessState::Up,
@@ -238,13 +238,13 @@ impl Node {
     }
 
     /// Returns the trace event since which the node has been down, paused, slow or degraded.
-    pub fn impaired_by(&self) -> Option<EventId> {
+    pub(crate) fn impaired_by(&self) -> Option<EventId> {
         self.impaired_since.map(|(_, event)| event)
     }
 
     /// Activates a fault primitive that affects only this node. `applied` is the trace record of
     /// the primitive being applied.
-    pub fn activate(
+    pub(crate) fn activate(
         &mut self,
         fault: FaultId,
         applied: EventId,
@@ -272,7 +272,7 @@ impl Node {
     }
 
     /// Sets the clock's drift to the total of the active faults.
-    pub fn update_drift(&mut self, now: Instant) {
+    pub(crate) fn update_drift(&mut self, now: Instant) {
         let ppm = self.faults.drift_ppm();
         if ppm != self.clock.drift_ppm() {
             self.clock.drift(now, ppm);

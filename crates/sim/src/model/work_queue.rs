@@ -78,13 +78,13 @@ const LIMITED_QUEUE_LEN: usize = 64;
 
 impl Service {
     /// Returns whether any service time is nonzero.
-    pub fn takes_time(&self) -> bool {
+    pub(crate) fn takes_time(&self) -> bool {
         self.request_time > Span::ZERO || self.message > Span::ZERO
     }
 
     /// Changes the on/off setting named `switch`, and returns whether that setting exists.
     /// `capacity_limit` always exists. The other settings exist only if a service time is nonzero.
-    pub fn set(&mut self, switch: &str, on: bool) -> bool {
+    pub(crate) fn set(&mut self, switch: &str, on: bool) -> bool {
         if switch == CAPACITY_LIMIT {
             self.request_time = if on { LIMITED_SERVICE_TIME } else { Span::ZERO };
             self.queue_capacity = if on { LIMITED_QUEUE_LEN } else { INBOX_MAX };
@@ -101,7 +101,7 @@ impl Service {
 
     /// Returns the name and value of the load shedding, bulkhead and deadline settings. Empty if
     /// all service times are zero.
-    pub fn switches(&self) -> Vec<(&'static str, bool)> {
+    pub(crate) fn switches(&self) -> Vec<(&'static str, bool)> {
         if !self.takes_time() {
             return Vec::new();
         }
@@ -116,7 +116,7 @@ const REQUEST_QUEUE: usize = 1;
 
 /// One of a node's workers, with the queue of events that wait for it.
 #[derive(Clone, Debug, Default)]
-pub struct Worker {
+pub(crate) struct Worker {
     /// The event being processed.
     current: Option<PendingEvent>,
     /// Waiting events, in arrival order.
@@ -130,21 +130,21 @@ pub struct Worker {
 }
 
 impl Worker {
-    pub const fn is_idle(&self) -> bool {
+    pub(crate) const fn is_idle(&self) -> bool {
         self.current.is_none()
     }
 
     /// Returns the number of events, including the one being processed.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         if self.is_idle() { self.waiting.len() } else { self.waiting.len() + 1 }
     }
 
     /// Iterates over the current and waiting events.
-    pub fn iter(&self) -> impl Iterator<Item = &PendingEvent> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &PendingEvent> {
         self.current.iter().chain(&self.waiting)
     }
 
-    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut PendingEvent> {
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut PendingEvent> {
         self.current.iter_mut().chain(&mut self.waiting)
     }
 
@@ -160,7 +160,7 @@ impl Worker {
     }
 
     /// If this worker is processing a message, returns the ID of the trace event that sent it.
-    pub fn current_message(&self) -> Option<EventId> {
+    pub(crate) fn current_message(&self) -> Option<EventId> {
         match &self.current {
             Some(PendingEvent::Deliver(envelope)) => Some(envelope.sent),
             _ => None,
@@ -170,12 +170,12 @@ impl Worker {
 
 impl Node {
     /// Returns the number of events that wait because the node is busy or paused.
-    pub fn queue_length(&self) -> usize {
+    pub(crate) fn queue_length(&self) -> usize {
         self.inbox.len() + self.workers.iter().map(Worker::len).sum::<usize>()
     }
 
     /// Returns whether all of the node's workers are idle.
-    pub fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.workers.iter().all(Worker::is_idle)
     }
 }
@@ -192,7 +192,7 @@ fn bypasses_queue(pending: &PendingEvent) -> bool {
 
 impl Kernel {
     /// Queues an event at a running node. Returns the event if it can be processed immediately.
-    pub fn enqueue_or_pass(
+    pub(crate) fn enqueue_or_pass(
         &mut self,
         me: Address,
         mut pending: PendingEvent,
@@ -296,7 +296,7 @@ impl Kernel {
 
     /// Finishes the event that one of a node's workers is processing, and starts the next in its
     /// queue. `worker` is the worker's index.
-    pub fn finish_work(
+    pub(crate) fn finish_work(
         &mut self,
         me: Address,
         worker: usize,
@@ -390,7 +390,7 @@ impl Kernel {
 
     /// Records in the trace that a fault-tolerance mechanism, such as load shedding, *contained* an
     /// error (kept it from spreading). `from` is the sender of the message concerned.
-    pub fn record_containment(
+    pub(crate) fn record_containment(
         &mut self,
         me: Address,
         mechanism: &'static str,
@@ -460,7 +460,7 @@ impl Kernel {
     /// Records in the trace that a peer's message was processed although the request queue was
     /// full. The credit goes to the bulkhead, which gives requests a separate queue. Recorded once
     /// per overload.
-    pub fn report_bulkhead_pass(
+    pub(crate) fn report_bulkhead_pass(
         &mut self,
         me: Address,
         from: Address,
@@ -476,7 +476,7 @@ impl Kernel {
 
     /// Call when a paused node resumes. If processing of an event was due to finish during the
     /// pause, schedules it to finish now.
-    pub fn resume_workers(&mut self, me: Address) {
+    pub(crate) fn resume_workers(&mut self, me: Address) {
         let node = &mut self.nodes[me.index()];
         let incarnation = node.incarnation;
         for (worker, queue) in node.workers.iter_mut().enumerate() {
@@ -489,14 +489,14 @@ impl Kernel {
 
     /// If node `me` is processing a message, returns the ID of the trace event that sent that
     /// message. The node's queued requests are waiting behind it.
-    pub fn blocking_message(&self, me: Address) -> Option<EventId> {
+    pub(crate) fn blocking_message(&self, me: Address) -> Option<EventId> {
         // Search in reverse, so that the worker of `REQUEST_QUEUE` comes first.
         self.nodes[me.index()].workers.iter().rev().find_map(Worker::current_message)
     }
 
     /// Dispatches an event to its handler immediately, bypassing the node's work queue. Some arms
     /// first call `count_event`, which adds the event to the run's event count and hash.
-    pub fn process_now(&mut self, pending: PendingEvent, sink: &mut TraceSink) {
+    pub(crate) fn process_now(&mut self, pending: PendingEvent, sink: &mut TraceSink) {
         match pending {
             PendingEvent::Deliver(envelope) => self.deliver(envelope, sink),
             PendingEvent::Timer { node, timer } => self.fire_timer(node, timer, sink),

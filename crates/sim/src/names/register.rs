@@ -39,7 +39,7 @@ pub struct Write {
 }
 
 /// A snapshot of a message, taken before or after faults alter it, so that the two can be compared.
-pub struct MessageSnapshot {
+pub(crate) struct MessageSnapshot {
     items: Vec<Item>,
     summary: MessageSummary,
 }
@@ -54,11 +54,11 @@ pub struct Register {
     /// The first writes that a script or the user asked for.
     pub scripted_writes: Vec<Write>,
     /// Whether the client that is acting follows a script or the user.
-    pub is_scripted: bool,
+    pub(crate) is_scripted: bool,
     /// The number of each value that a client has written, in the order in which the writes began.
     pub numbers: OrdMap<u64, u32>,
     /// The key and the value of every write.
-    pub written: OrdSet<(u64, u64)>,
+    pub(crate) written: OrdSet<(u64, u64)>,
     /// The values that faults have put into messages.
     altered_values: OrdSet<u64>,
     /// The names assigned so far to items that have a hash.
@@ -72,8 +72,8 @@ pub struct Register {
     unsent_alterations: VecDeque<Alteration>,
     /// The faults that already have an entry in `Notes::influenced`, each identified by the trace
     /// record that applied it.
-    pub influencers: OrdSet<EventId>,
-    pub notes: Notes,
+    pub(crate) influencers: OrdSet<EventId>,
+    pub(crate) notes: Notes,
 }
 
 /// The false item that a fault has put into a message.
@@ -204,7 +204,7 @@ impl Register {
     }
 
     /// If a client has begun a write, gives the value a number, and a letter if any is left.
-    pub fn observe_client(&mut self, report: &ClientReport) {
+    pub(crate) fn observe_client(&mut self, report: &ClientReport) {
         let ClientReport::Called { call, op: Op::Write { key, value } } = *report else { return };
         self.written.insert((key, value));
 
@@ -229,7 +229,7 @@ impl Register {
 
     /// Names the subject of a message. Doing so before a fault alters the message gives the honest
     /// item the plain name: `b12`, and not `b12.2`.
-    pub fn name_subject(&mut self, message: &dyn Any) -> Option<Name> {
+    pub(crate) fn name_subject(&mut self, message: &dyn Any) -> Option<Name> {
         let mut contents = (self.read_contents)(message)?;
         if !contents.has_subject {
             return None;
@@ -238,7 +238,7 @@ impl Register {
         Some(self.assign(subject))
     }
 
-    pub fn snapshot(&self, message: &dyn Any, summary: MessageSummary) -> MessageSnapshot {
+    pub(crate) fn snapshot(&self, message: &dyn Any, summary: MessageSummary) -> MessageSnapshot {
         let items = match (self.read_contents)(message) {
             Some(contents) => contents.items.collect(),
             None => Vec::new(),
@@ -247,7 +247,7 @@ impl Register {
     }
 
     /// Notes the false item in a message that a fault has altered.
-    pub fn observe_alteration(
+    pub(crate) fn observe_alteration(
         &mut self,
         message: Identity,
         honest: &MessageSnapshot,
@@ -266,7 +266,7 @@ impl Register {
     }
 
     /// Notes what a message carries. `sent` is the trace record that sends it.
-    pub fn observe_send(&mut self, sent: EventId, identity: Identity, message: &dyn Any) {
+    pub(crate) fn observe_send(&mut self, sent: EventId, identity: Identity, message: &dyn Any) {
         // The subject gets a name even if the message was altered.
         let subject = self.name_subject(message);
         if let Some(alteration) = self.take_alteration(identity) {

@@ -55,10 +55,10 @@ pub struct Outbox<P: Protocol> {
     /// Number of calls to `draw` during the current event.
     random_draws: u64,
     next_write_id: WriteId,
-    pub effects: Vec<HostEffect>,
-    pub messages: Slab<P::Msg>,
-    pub timer_slab: Slab<P::Timer>,
-    pub pending_writes: VecDeque<P::Delta>,
+    pub(crate) effects: Vec<HostEffect>,
+    pub(crate) messages: Slab<P::Msg>,
+    pub(crate) timer_slab: Slab<P::Timer>,
+    pub(crate) pending_writes: VecDeque<P::Delta>,
     /// The buffer that `drain` returns effects from.
     drained: Vec<Effect<P>>,
     /// The events from `trace` and `decide`, kept apart until `move_effects_to`.
@@ -68,9 +68,9 @@ pub struct Outbox<P: Protocol> {
     clock_was_read: AtomicBool,
     bug: Bug,
     /// The names of the protocol's rules that are turned off in this run.
-    pub rules_off: Vec<&'static str>,
+    pub(crate) rules_off: Vec<&'static str>,
     /// What the handler reported that it did with the current event.
-    pub reaction: Option<Reaction>,
+    pub(crate) reaction: Option<Reaction>,
 }
 
 /// The state of a node's software bug while the node handles one event.
@@ -121,7 +121,7 @@ impl<P: Protocol> Outbox<P> {
 
     /// Resets the outbox for handling the next event, keeping its buffers to avoid allocation.
     #[inline]
-    pub fn reset(&mut self, context: &StepContext, last_write: WriteId) {
+    pub(crate) fn reset(&mut self, context: &StepContext, last_write: WriteId) {
         self.me = context.address;
         self.request = None;
         self.reaction = None;
@@ -169,7 +169,7 @@ impl<P: Protocol> Outbox<P> {
 
     /// Returns whether the protocol read the local clock while handling the current event. If it
     /// did, a clock fault counts as a cause of the resulting effects.
-    pub fn has_read_clock(&self) -> bool {
+    pub(crate) fn has_read_clock(&self) -> bool {
         self.clock_was_read.load(Ordering::Relaxed)
     }
 
@@ -184,7 +184,7 @@ impl<P: Protocol> Outbox<P> {
         true
     }
 
-    pub fn has_activated_bug(&self) -> bool {
+    pub(crate) fn has_activated_bug(&self) -> bool {
         matches!(self.bug, Bug::Activated)
     }
 
@@ -325,7 +325,7 @@ impl<P: Protocol> Outbox<P> {
     /// trace. Those events must come last: an effect's random values depend on its position in the
     /// list, and tracing must not change them.
     #[inline]
-    pub fn move_effects_to(&mut self, effects: &mut Vec<HostEffect>) {
+    pub(crate) fn move_effects_to(&mut self, effects: &mut Vec<HostEffect>) {
         if !self.call_events.is_empty() {
             self.effects.extend(self.call_events.drain(..).map(HostEffect::Trace));
         }
@@ -358,13 +358,13 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Stores a timer and returns a new handle to it.
-    pub fn store_timer(&mut self, timer: P::Timer) -> TimerKey {
+    pub(crate) fn store_timer(&mut self, timer: P::Timer) -> TimerKey {
         TimerKey(self.timer_slab.insert(timer))
     }
 
     /// Clones the stored messages and timers, so that existing handles remain valid in the clone.
     /// Must not be called while an event is being handled.
-    pub fn fork(&self) -> Self {
+    pub(crate) fn fork(&self) -> Self {
         let empty = Outbox::new(self.me, self.now, self.rng, self.identity, WriteId(0));
         Outbox {
             messages: self.messages.clone(),
@@ -375,7 +375,7 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Replaces the random number generator for later events.
-    pub fn reseed(&mut self, rng: KeyedRng) {
+    pub(crate) fn reseed(&mut self, rng: KeyedRng) {
         self.rng = rng;
     }
 }

@@ -25,7 +25,7 @@ impl ScriptLine {
 
     /// Returns the ID under which the kernel records the line's fault. A line that is only tried
     /// out on a copy of the world has none yet, and any will do for that.
-    pub fn fault_id(&self) -> FaultId {
+    pub(crate) fn fault_id(&self) -> FaultId {
         self.fault.unwrap_or_default()
     }
 }

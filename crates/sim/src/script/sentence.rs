@@ -111,7 +111,7 @@ pub struct Naming {
 
 impl Naming {
     /// Knows each message only by the name of its kind.
-    pub const KINDS_ONLY: Naming = Naming { kinds: &[], is_shown_as: |_, _| false };
+    pub(crate) const KINDS_ONLY: Naming = Naming { kinds: &[], is_shown_as: |_, _| false };
 
     /// Returns whether a name as written in a script refers to this message.
     pub fn refers_to(&self, written: &str, message: &MessageSummary) -> bool {

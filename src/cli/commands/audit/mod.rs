@@ -68,9 +68,9 @@ pub struct Args {
     json: bool,
     /// Open a row in the lab, by its number or as SERVICE:FAULT, such as db:hang
     #[arg(long, value_name = "ROW", conflicts_with = "json")]
-    pub open: Option<String>,
+    pub(crate) open: Option<String>,
     #[command(flatten)]
-    pub display: launch_tui::DisplayOptions,
+    pub(crate) display: launch_tui::DisplayOptions,
 }
 
 fn parse_duration(text: &str) -> std::result::Result<Span, String> {
@@ -114,7 +114,7 @@ struct PreparedAudit {
 }
 
 /// Injects each single fault into the service graph, searches for fixes and prints the report.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let began = Instant::now();
     let PreparedAudit { scenario_name, audit, faults } = prepare(args)?;
     let searches_fixes = !args.no_fixes;
@@ -165,7 +165,7 @@ fn format_estimate(seconds: f64) -> String {
 
 /// Builds the run that `--open` selects: the graph with the fault of one report row. If `row` is a
 /// number, all faults are run first, because rows are numbered by harm.
-pub fn start(args: &Args, row: &str) -> Result<StartScreen> {
+pub(crate) fn start(args: &Args, row: &str) -> Result<StartScreen> {
     let PreparedAudit { scenario_name, audit, faults } = prepare(args)?;
     let fault = match row.parse::<usize>() {
         Ok(number) if (1..=faults.len()).contains(&number) => {

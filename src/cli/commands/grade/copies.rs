@@ -32,7 +32,7 @@ pub(super) enum Likeness {
 
 impl Likeness {
     /// Ends the sentence "This is the same run as Ada's".
-    pub fn caveat(self) -> String {
+    pub(crate) fn caveat(self) -> String {
         match self {
             Likeness::Identical => String::new(),
             Likeness::Shifted => format!(", with its actions moved by at most {TOLERANCE}"),
@@ -52,7 +52,7 @@ pub(super) struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    pub fn of(replay: &'a Replay, has_changed: bool) -> Option<Run<'a>> {
+    pub(crate) fn of(replay: &'a Replay, has_changed: bool) -> Option<Run<'a>> {
         let actions: Vec<_> = homework_grading::actions(replay).collect();
         if actions.is_empty() {
             return None;
@@ -61,7 +61,7 @@ impl<'a> Run<'a> {
         Some(Run { replay, scenario, actions, has_changed })
     }
 
-    pub fn likeness(&self, other: &Run<'_>) -> Option<Likeness> {
+    pub(crate) fn likeness(&self, other: &Run<'_>) -> Option<Likeness> {
         let own = self.replay;
         let others = other.replay;
         let pairs = || self.actions.iter().zip(&other.actions);

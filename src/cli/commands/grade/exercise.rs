@@ -41,7 +41,7 @@ pub(super) enum Graded {
 }
 
 impl Assignment {
-    pub fn named(talk: &str, wanted: Option<&str>) -> Result<Assignment> {
+    pub(crate) fn named(talk: &str, wanted: Option<&str>) -> Result<Assignment> {
         let NamedTalk { name, talk } = present::load_talk(talk)?;
         let homework = talk.homework.ok_or_else(|| format!("the talk {name} has no homework"))?;
         let mut exercises = Exercise::all_of(&name, homework);
@@ -59,7 +59,7 @@ impl Assignment {
         Ok(Assignment::Named { exercise: exercises.remove(0), former: Vec::new() })
     }
 
-    pub fn recorded_in<'a>(replays: impl Iterator<Item = &'a Replay>) -> Assignment {
+    pub(crate) fn recorded_in<'a>(replays: impl Iterator<Item = &'a Replay>) -> Assignment {
         let mut recorded: Vec<&Homework> = Vec::new();
         for homework in replays.filter_map(|replay| replay.homework.as_ref()) {
             if !recorded.contains(&homework) {
@@ -91,7 +91,7 @@ impl Assignment {
     }
 
     /// Returns the name of the exercise, if its talk has had several.
-    pub const fn name(&self) -> Option<&'static str> {
+    pub(crate) const fn name(&self) -> Option<&'static str> {
         match self {
             Assignment::Named { exercise, .. } | Assignment::Recorded { exercise, .. } => {
                 exercise.name
@@ -100,7 +100,7 @@ impl Assignment {
         }
     }
 
-    pub fn grade(&self, replay: &Replay) -> std::result::Result<Graded, ReplayError> {
+    pub(crate) fn grade(&self, replay: &Replay) -> std::result::Result<Graded, ReplayError> {
         let (exercise, former) = match (self, &replay.homework) {
             (Assignment::Named { exercise, former }, None) => (exercise, &former[..]),
             (
@@ -128,7 +128,7 @@ impl Assignment {
     }
 
     /// Tells the teacher which exercise was used, unless they have named it.
-    pub fn note(&self) -> Option<String> {
+    pub(crate) fn note(&self) -> Option<String> {
         let Assignment::Recorded { exercise, talk } = self else { return None };
         Some(match talk {
             Some(talk) => format!("the runs record the homework of the talk `{talk}`"),
@@ -137,7 +137,7 @@ impl Assignment {
     }
 
     /// Asks for the option that decides this many runs.
-    pub fn request(&self, undecided: usize) -> String {
+    pub(crate) fn request(&self, undecided: usize) -> String {
         let runs = english::count(undecided, "run");
         let is = english::agree(undecided, "is", "are");
         let advice = match self {

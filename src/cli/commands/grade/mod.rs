@@ -81,7 +81,7 @@ struct Attempt {
 
 /// Grades each submission. Exits with 1 if any is wrong, missing or unreadable, and fails if an
 /// option has to name the exercise.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     let named = args.talk.as_deref().map(|talk| Assignment::named(talk, args.exercise.as_deref()));
     let named = named.transpose()?;
     let class = homework_import::read(&args.files, &args.columns)

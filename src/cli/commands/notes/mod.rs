@@ -47,7 +47,7 @@ pub struct Args {
 
 /// Shows the notes and updates them until the user quits. Prints them once with `--once`, or if the
 /// output is not a terminal.
-pub fn run(args: &Args) -> Result<ExitCode> {
+pub(crate) fn run(args: &Args) -> Result<ExitCode> {
     if args.once || !io::stdout().is_terminal() {
         let notes = Notes::read(None)?.ok_or_else(|| CliError::from(NO_TALK.to_owned()))?;
         let columns = crossterm::terminal::size().map_or(WIDTH, |(columns, _)| columns);

@@ -119,7 +119,7 @@ pub struct Args {
     /// Treat it as "info". A delete is a write of 0, after which a read
     /// returns null.
     #[arg(long, value_name = "FILE", verbatim_doc_comment)]
-    pub history: Option<PathBuf>,
+    pub(crate) history: Option<PathBuf>,
 }
 
 /// Runs the scenario and prints the result.

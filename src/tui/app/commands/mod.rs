@@ -186,7 +186,7 @@ impl Command {
         !self.is_contextual() && definitions.any(|definition| definition.command == self)
     }
 
-    pub fn is_global(self) -> bool {
+    pub(crate) fn is_global(self) -> bool {
         self.definition().is_global
     }
 
@@ -228,7 +228,7 @@ impl Command {
 
 impl Context<'_> {
     /// Returns why a command does not work on the screen in front, or `None` if it does.
-    pub fn refusal(&self, command: Command) -> Option<Text> {
+    pub(crate) fn refusal(&self, command: Command) -> Option<Text> {
         match self.front {
             Front::Manual(lab) if command.is_global() || self.is_offered(command) => {
                 let manual_refusal = manual_offers::refusal(lab, command);
@@ -258,7 +258,7 @@ impl Context<'_> {
     }
 
     /// Lists the keys that this kind of run has in the lab, under their headings.
-    pub fn lab_offers(&self) -> [(Text, Vec<Offer>); 4] {
+    pub(crate) fn lab_offers(&self) -> [(Text, Vec<Offer>); 4] {
         let offered: Vec<&Definition> = lab::LAB
             .iter()
             .filter(|definition| definition.offered_if.iter().all(|check| check(self).is_ok()))

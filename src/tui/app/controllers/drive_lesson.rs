@@ -41,7 +41,7 @@ const STOPPED: &str = "Stopped. Your place in the lesson is saved.";
 
 /// Opens a lesson at its saved position, or shows why it cannot be opened. An exam that has been
 /// taken opens at its result.
-pub fn open(state: &mut State, name: &str) {
+pub(crate) fn open(state: &mut State, name: &str) {
     if name == faultlab_lessons::EXAM {
         let has_result = exam::show_saved_result(state);
         if has_result {
@@ -140,7 +140,7 @@ fn report_setback(state: &mut State, setback: Option<Setback>) {
 
 /// Handles a key press that has a meaning on the open lesson's current page. Returns whether the
 /// key was consumed.
-pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
+pub(crate) fn key(state: &mut State, key: impl Into<Key>) -> bool {
     let Some(exercise) = shown_exercise(state) else { return false };
     let key: Key = key.into();
     if !key.modifiers.control

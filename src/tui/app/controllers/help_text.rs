@@ -4,7 +4,7 @@ use crate::tui::app::state::{Overlay, State};
 use crate::tui::overlays::help::Layout;
 
 /// Returns the maximum scroll offset, in rows.
-pub fn scroll_max(state: &State) -> usize {
+pub(crate) fn scroll_max(state: &State) -> usize {
     let context = state.context();
     match &state.app.help {
         Some(layout) if layout.is_current(&context) => layout.max_scroll(),

@@ -7,12 +7,12 @@ use crate::tui::home::user_lessons::UserLesson;
 use crate::tui::screen_context::startup_options::HomeEntry;
 
 /// Returns the home screen entries for the user's lessons.
-pub fn listed(state: &State) -> impl Iterator<Item = HomeEntry> {
+pub(crate) fn listed(state: &State) -> impl Iterator<Item = HomeEntry> {
     state.user_lessons.iter().map(UserLesson::home_entry)
 }
 
 /// Finds a user's lesson by name.
-pub fn find<'a>(state: &'a State, name: &str) -> Option<&'a UserLesson> {
+pub(crate) fn find<'a>(state: &'a State, name: &str) -> Option<&'a UserLesson> {
     state.user_lessons.iter().find(|lesson| lesson.name() == name)
 }
 

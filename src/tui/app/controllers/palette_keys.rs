@@ -115,7 +115,7 @@ fn update_setting_form(state: &mut State, entry: &Entry<'_>) -> Vec<Item> {
 
 /// Searches the palette for `query`. Results are ranked: an available action with exactly that
 /// name, a glossary term with that name, names that contain every word, and then fuzzy matches.
-pub fn find(state: &State, query: &str) -> Vec<Item> {
+pub(crate) fn find(state: &State, query: &str) -> Vec<Item> {
     palette::search(&state.context(), query)
 }
 

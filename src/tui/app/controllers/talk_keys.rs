@@ -17,7 +17,7 @@ use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
 use crate::tui::talk::presenter::Presenter;
 
 /// Handles a key during a talk. Returns whether the key was consumed.
-pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
+pub(crate) fn key(state: &mut State, key: impl Into<Key>) -> bool {
     let key = key.into();
     if !state.is_presenting() {
         return false;

@@ -11,7 +11,7 @@ use faultlab_sim::{
 use super::Contradictions;
 use super::witness::{Fate, Witness};
 
-pub fn check(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
+pub(crate) fn check(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
     counts(run, seen, found);
     failures(run, seen, found);
     state(run, seen, found);

@@ -15,17 +15,17 @@ use crate::tui::widgets::assessment_text as text;
 use crate::tui::widgets::big_text::{Size, big};
 
 /// The text of a screen.
-pub struct Frame(Vec<String>);
+pub(crate) struct Frame(Vec<String>);
 
 impl Frame {
-    pub fn of(state: &State, (width, height): (u16, u16)) -> Frame {
+    pub(crate) fn of(state: &State, (width, height): (u16, u16)) -> Frame {
         let mut buffer = Buffer::empty(Rect::new(0, 0, width, height));
         draw::draw(state, buffer.area, &mut buffer);
         let rows = buffer.content.chunks(usize::from(width));
         Frame(rows.map(|row| row.iter().map(Cell::symbol).collect()).collect())
     }
 
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         self.0.join("\n")
     }
 
@@ -56,7 +56,12 @@ impl Frame {
         }))
     }
 
-    pub fn check_overview(&self, run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
+    pub(crate) fn check_overview(
+        &self,
+        run: &Assessment<'_>,
+        seen: &Witness,
+        found: &mut Contradictions,
+    ) {
         let Some([faults, errors, failures]) = self.lanes() else {
             return found.unless(false, "the lanes are drawn");
         };
@@ -115,7 +120,7 @@ impl Frame {
         self.check_numbers(seen, found);
     }
 
-    pub fn check_headline(&self, run: &Assessment<'_>, found: &mut Contradictions) {
+    pub(crate) fn check_headline(&self, run: &Assessment<'_>, found: &mut Contradictions) {
         let words = [
             ("HEALTHY", RunState::Healthy),
             ("TOLERATED", RunState::Tolerated),
@@ -152,7 +157,7 @@ impl Frame {
     }
 
     /// Checks the details view.
-    pub fn check_details(&self, run: &Assessment<'_>, found: &mut Contradictions) {
+    pub(crate) fn check_details(&self, run: &Assessment<'_>, found: &mut Contradictions) {
         let failure = run.failure_lanes().into_iter().next();
         let row = self.0.iter().find(|row| row.contains("FAILURE "));
         found.unless(
@@ -164,7 +169,7 @@ impl Frame {
     }
 
     /// Checks the explanation panel.
-    pub fn check_why(&self, run: &Assessment<'_>, found: &mut Contradictions) {
+    pub(crate) fn check_why(&self, run: &Assessment<'_>, found: &mut Contradictions) {
         let failure = run.failure().map_or("none", |failure| text::class_title(failure.class()));
         let heading = self.0.iter().find(|row| row.contains(&format!("FAILURE   {failure}")));
         found.unless(heading.is_some(), "the explanation names the failure");

@@ -13,7 +13,7 @@ use faultlab_sim::{
 };
 
 #[derive(Clone, Copy, Debug)]
-pub struct Request {
+pub(crate) struct Request {
     pub id: CallId,
     pub op: Op,
     pub began: Instant,
@@ -21,7 +21,7 @@ pub struct Request {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub struct End {
+pub(crate) struct End {
     pub record: EventId,
     pub at: Instant,
     /// `None` if the client gave up.
@@ -29,7 +29,7 @@ pub struct End {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub(crate) enum Fate {
     Good,
     Slow,
     Failed,
@@ -49,7 +49,7 @@ pub struct Fault {
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct Witness {
+pub(crate) struct Witness {
     pub protocol: &'static str,
     pub nodes: u16,
     pub slo: Span,
@@ -77,14 +77,14 @@ pub struct Witness {
 }
 
 impl Witness {
-    pub fn new(session: &Session) -> Witness {
+    pub(crate) fn new(session: &Session) -> Witness {
         let scenario = session.scenario();
         let (protocol, slo) = (scenario.protocol.entry().name, scenario.bounds.on_time);
         Witness { protocol, slo, nodes: scenario.nodes, ..Witness::default() }
     }
 
     /// Reads the records that are new since the last call.
-    pub fn catch_up(&mut self, session: &Session) {
+    pub(crate) fn catch_up(&mut self, session: &Session) {
         for id in self.next..session.next_record().0 {
             self.observe(session.record(EventId(id)).expect("the session keeps each record"));
         }
@@ -203,7 +203,7 @@ impl Witness {
     }
 
     /// Lists the requests that finished at or after `since`.
-    pub fn finished(&self, since: Instant) -> impl Iterator<Item = (&Request, End, Fate)> {
+    pub(crate) fn finished(&self, since: Instant) -> impl Iterator<Item = (&Request, End, Fate)> {
         self.requests.iter().filter_map(move |request| {
             let end = request.end.filter(|end| end.at >= since)?;
             let fate = match end.outcome {
@@ -217,18 +217,18 @@ impl Witness {
         })
     }
 
-    pub fn count(&self, since: Instant, fate: Fate) -> usize {
+    pub(crate) fn count(&self, since: Instant, fate: Fate) -> usize {
         self.finished(since).filter(|it| it.2 == fate).count()
     }
 
-    pub fn overdue(&self) -> usize {
+    pub(crate) fn overdue(&self) -> usize {
         let open = self.requests.iter().filter(|request| request.end.is_none());
         open.filter(|request| self.now.since(request.began) > self.slo).count()
     }
 
     /// Counts the reads since `since` that returned a value that nobody wrote, or one whose
     /// acknowledged write another acknowledged write had wholly followed.
-    pub fn bad_reads(&self, since: Instant) -> usize {
+    pub(crate) fn bad_reads(&self, since: Instant) -> usize {
         if ["gossip", "phi-accrual", "generals"].contains(&self.protocol) {
             return 0;
         }
@@ -259,7 +259,7 @@ impl Witness {
 
     /// Returns the number of voters that are running and the number that a write needs, according
     /// to the protocol's paper.
-    pub fn quorum(&self) -> Option<(usize, usize)> {
+    pub(crate) fn quorum(&self) -> Option<(usize, usize)> {
         let all = usize::from(self.nodes);
         let faulty = (all - 1) / 3;
         let needed = match self.protocol {
@@ -274,17 +274,17 @@ impl Witness {
 
     /// Returns the start of the period that is assessed: the injection of the latest fault, or else
     /// five seconds ago.
-    pub fn since(&self) -> Instant {
+    pub(crate) fn since(&self) -> Instant {
         self.latest_fault()
             .map_or(Instant(self.now.0.saturating_sub(5_000_000)), |fault| fault.injected)
     }
 
-    pub fn latest_fault(&self) -> Option<&Fault> {
+    pub(crate) fn latest_fault(&self) -> Option<&Fault> {
         self.faults.get(&self.latest?)
     }
 
     /// Returns the newest unhealed fault. One that stays latent gives way to one that acts.
-    pub fn active_fault(&self) -> Option<&Fault> {
+    pub(crate) fn active_fault(&self) -> Option<&Fault> {
         let unhealed = || self.faults.values().filter(|fault| fault.healed.is_none());
         let acting =
             unhealed().rfind(|it| it.has_acted || self.now.since(it.injected) <= Span::millis(500));

@@ -34,7 +34,7 @@ pub(in crate::tui) struct ClassTour {
 
 impl ClassTour {
     /// Begins at the class at this index in `ORDER`.
-    pub fn at(position: usize) -> ClassTour {
+    pub(crate) fn at(position: usize) -> ClassTour {
         let mut taxonomy = Taxonomy::new(None);
         taxonomy.select(class_index(ORDER[position.min(ORDER.len() - 1)]).unwrap_or(0));
         ClassTour { taxonomy }

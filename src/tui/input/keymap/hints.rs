@@ -14,7 +14,7 @@ pub(crate) struct Hints<'a> {
 impl Hints<'_> {
     /// Lists the display names of a command's keys on this screen. If the command does not apply
     /// here, it lists those on the first screen where it does.
-    pub fn names(self, command: Command) -> impl Iterator<Item = String> {
+    pub(crate) fn names(self, command: Command) -> impl Iterator<Item = String> {
         let scope = if command.applies_in(self.scope) {
             self.scope
         } else {
@@ -34,7 +34,7 @@ impl Hints<'_> {
     }
 
     /// Returns the display name of a command's first key, or an empty string if it is unbound.
-    pub fn name(self, command: Command) -> String {
+    pub(crate) fn name(self, command: Command) -> String {
         // A fast path: each frame names dozens of keys, and nearly all are bound on this screen.
         for binding in &self.keymap.bindings {
             if binding.scope == self.scope && binding.command == command {
@@ -45,13 +45,13 @@ impl Hints<'_> {
     }
 
     /// Names the first keys of related commands in one word: `↑↓`, `1-9` or `PageUp/PageDown`.
-    pub fn hint(self, commands: &[Command]) -> String {
+    pub(crate) fn hint(self, commands: &[Command]) -> String {
         let names = commands.iter().map(|command| self.name(*command));
         join(&names.filter(|name| !name.is_empty()).collect::<Vec<_>>())
     }
 
     /// Names a command's first key as a keymap file does, such as `enter` or `down`.
-    pub fn notation(self, command: Command) -> String {
+    pub(crate) fn notation(self, command: Command) -> String {
         let name = spell_arrow(self.name(command));
         let is_word = name.len() > 1 && name.chars().all(|c| c.is_ascii_alphabetic());
         if is_word { name.to_lowercase() } else { name }

@@ -25,7 +25,7 @@ use super::{Code, Key, Modifiers};
 use crate::tui::input::command::TalkAction;
 
 /// Maximum size of a keymap file: many times what it takes to bind every action.
-pub const KEYMAP_MAX_BYTES: usize = 64 * 1024;
+pub(crate) const KEYMAP_MAX_BYTES: usize = 64 * 1024;
 
 /// The click ID of the first binding.
 ///
@@ -67,15 +67,15 @@ struct Binding {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeysError {
     /// Name of the keymap file that contains the error.
-    pub file: String,
+    pub(crate) file: String,
     /// Line of the error in the keymap file, starting at 1.
-    pub line: usize,
+    pub(crate) line: usize,
     /// Column of the error in the keymap file, in characters, starting at 1.
-    pub column: usize,
+    pub(crate) column: usize,
     /// The error message, including the offending text.
     pub message: String,
     /// A description of what the keymap file should have contained at this position.
-    pub expected: String,
+    pub(crate) expected: String,
 }
 
 impl fmt::Display for KeysError {
@@ -185,12 +185,12 @@ impl Keymap {
 
     /// Returns the digit on the same physical key as the character `written`, such as `2` for `é`
     /// on a French keyboard.
-    pub fn digit(&mut self, written: char) -> Option<char> {
+    pub(crate) fn digit(&mut self, written: char) -> Option<char> {
         key_names::digit(written, &mut self.digit_layout)
     }
 
     /// Returns the display name of a command's first key, or an empty string if it is unbound.
-    pub fn key(&self, command: Command) -> String {
+    pub(crate) fn key(&self, command: Command) -> String {
         self.in_lab().name(command)
     }
 

@@ -72,7 +72,7 @@ pub(crate) struct Evidence {
 }
 
 impl Report {
-    pub fn of(debrief: &Debrief) -> Report {
+    pub(crate) fn of(debrief: &Debrief) -> Report {
         let case = &debrief.case;
         let situation = &case.situation;
         let system = situation.system;
@@ -110,19 +110,19 @@ impl Report {
     }
 
     /// Returns the recommended steps as one sentence.
-    pub fn recommendation_sentence(&self) -> String {
+    pub(crate) fn recommendation_sentence(&self) -> String {
         let steps: Vec<&str> =
             self.recommendation.iter().map(|advice| advice.action.as_str()).collect();
         english::sentence(&steps.join("; "))
     }
 
     /// Returns what is still broken, and then what is still unknown.
-    pub fn follow_up(&self) -> Vec<String> {
+    pub(crate) fn follow_up(&self) -> Vec<String> {
         [&self.open.broken[..], &self.open.unknown].concat()
     }
 
     /// Returns the marks and the findings as one paragraph.
-    pub fn summary(&self) -> String {
+    pub(crate) fn summary(&self) -> String {
         let mut parts = Vec::new();
         for (name, verdict) in [("Diagnosis", &self.diagnosis), ("Response", &self.response)] {
             if let Some(Verdict { word, reasons, .. }) = verdict {

@@ -46,11 +46,11 @@ pub(crate) struct RerunLine {
 
 impl RerunLine {
     /// Returns whether this is the learner's response or the best one.
-    pub const fn is_learners_or_best(&self) -> bool {
+    pub(crate) const fn is_learners_or_best(&self) -> bool {
         !self.tag.is_empty()
     }
 
-    pub fn result(&self) -> String {
+    pub(crate) fn result(&self) -> String {
         format!("{} + {} later", self.during, self.later)
     }
 }

@@ -161,7 +161,7 @@ pub(in crate::tui::oncall) struct Step {
 }
 
 impl Step {
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         format!("{}: {}", self.title, self.result)
     }
 }

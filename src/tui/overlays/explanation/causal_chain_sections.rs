@@ -39,7 +39,7 @@ pub(super) struct Content {
 }
 
 impl Content {
-    pub fn heading_only(heading: impl Into<String>) -> Content {
+    pub(crate) fn heading_only(heading: impl Into<String>) -> Content {
         Content { heading: heading.into(), events: Vec::new() }
     }
 }
@@ -55,7 +55,7 @@ impl Event {
         Event { at: Some(at), text }
     }
 
-    pub const fn untimed(text: String) -> Event {
+    pub(crate) const fn untimed(text: String) -> Event {
         Event { at: None, text }
     }
 }

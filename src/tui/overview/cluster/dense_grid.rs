@@ -48,7 +48,7 @@ const WALL_STEPS_MAX: usize = 50_000;
 
 /// The glyph for a node state, with its legend text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Square {
+pub(crate) struct Square {
     category: Category,
     pub glyph: char,
     /// The description of this node state in the legend, such as "crashed".
@@ -73,7 +73,7 @@ impl Square {
     }
 
     /// Returns the theme style in which to draw the glyph.
-    pub const fn style(self) -> StyleRole {
+    pub(crate) const fn style(self) -> StyleRole {
         match self.category {
             Category::Prominent => StyleRole::Title,
             Category::Good => StyleRole::Leader,
@@ -90,7 +90,7 @@ const FAULTY: Square = Square::new(Category::Faulty, '!', "with a fault");
 /// The cluster-wide state needed to choose each node's glyph, such as the leader and the newest
 /// gossip update.
 #[derive(Debug)]
-pub struct Squares {
+pub(crate) struct Squares {
     is_leaderless: bool,
     /// Version of the newest update, if the protocol is gossip.
     newest_version: Option<u64>,
@@ -104,7 +104,7 @@ pub struct Squares {
 
 impl Squares {
     /// Collects the cluster state needed to classify the nodes of this run.
-    pub fn of(summary: &RunSummary<'_>) -> Squares {
+    pub(crate) fn of(summary: &RunSummary<'_>) -> Squares {
         let run = summary.view;
         // The running nodes that a failure detector wrongly suspects.
         let suspected = run.active_findings.iter().filter_map(|finding| match finding.subject {
@@ -130,7 +130,7 @@ impl Squares {
     /// Chooses the glyph and legend text for a node's state. The first of these that applies
     /// decides: a crash or pause, the diagram's mark, the gossip update, a false suspicion, and the
     /// leader.
-    pub fn square(&self, node: &NodeSnapshot) -> Square {
+    pub(crate) fn square(&self, node: &NodeSnapshot) -> Square {
         match node.process_state {
             ProcessState::Down => return Square::new(Category::Crashed, '╳', "crashed"),
             ProcessState::Paused => return Square::new(Category::Paused, '‖', "paused"),
@@ -175,7 +175,7 @@ impl Squares {
     }
 
     /// Counts the nodes in each displayed state, for the legend.
-    pub fn counts(&self, nodes: &[NodeSnapshot]) -> BTreeMap<Square, usize> {
+    pub(crate) fn counts(&self, nodes: &[NodeSnapshot]) -> BTreeMap<Square, usize> {
         let mut counts = BTreeMap::new();
         for node in nodes {
             *counts.entry(self.square(node)).or_default() += 1;

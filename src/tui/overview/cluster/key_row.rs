@@ -58,7 +58,7 @@ enum Wording {
 impl KeyRow {
     /// Makes a row that explains the marks in `legend`, or else those of the packets with the
     /// indices `unlabelled`.
-    pub fn explaining(
+    pub(crate) fn explaining(
         packets: &[Packet],
         unlabelled: &[usize],
         legend: Option<&[Packet]>,
@@ -88,7 +88,7 @@ impl KeyRow {
     }
 
     /// Draws the row.
-    pub fn draw(&self, row: Rect, frame: &mut Frame<'_>) {
+    pub(crate) fn draw(&self, row: Rect, frame: &mut Frame<'_>) {
         if row.is_empty() {
             return;
         }
@@ -195,7 +195,7 @@ impl KeyRow {
 
     /// Draws the notes and the sentence in the free area beneath a diagram, as far as they fit.
     /// Those that are drawn there are removed from this row.
-    pub fn draw_text_in(&mut self, area: Rect, frame: &mut Frame<'_>) {
+    pub(crate) fn draw_text_in(&mut self, area: Rect, frame: &mut Frame<'_>) {
         let mut rows = RowAllocator { remaining: area };
         for wordings in std::mem::take(&mut self.notes) {
             let fitting = wordings.iter().find_map(|note| wrap_into(note, rows.remaining, frame));

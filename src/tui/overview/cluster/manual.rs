@@ -62,7 +62,7 @@ pub(in crate::tui) fn state_size(state: Option<&Diagram>, nodes: usize) -> State
 impl Cluster<'_> {
     /// Draws the diagram of the nodes' state, without its title and caption. If there is none,
     /// lists the nodes.
-    pub fn draw_state(
+    pub(crate) fn draw_state(
         &self,
         state: Option<&Diagram>,
         area: Rect,
@@ -101,7 +101,13 @@ impl Cluster<'_> {
 
     /// Draws the cluster with its waiting messages. A click on a waiting message selects the trace
     /// record that sent it.
-    pub fn draw_stage(&self, choice: Choice, area: Rect, buf: &mut Buffer, hits: &mut Vec<Hit>) {
+    pub(crate) fn draw_stage(
+        &self,
+        choice: Choice,
+        area: Rect,
+        buf: &mut Buffer,
+        hits: &mut Vec<Hit>,
+    ) {
         let frame = &mut Frame::new(self.summary, self.options, self.target, (area, buf), hits);
         frame.choice = Some(choice);
         draw_cards_or_grid(None, area, frame);

@@ -41,7 +41,7 @@ pub(super) struct ClientsCard {
 
 impl ClientsCard {
     /// Fills in the card. If it `is_bare`, it has no border.
-    pub fn read(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> ClientsCard {
+    pub(crate) fn read(summary: &RunSummary<'_>, size: Size, is_bare: bool) -> ClientsCard {
         let run = summary.view;
         let mut card = Card { is_bare, ..Card::new("clients", size) };
         // Extra load comes from the clients, so that fault is named on their card.
@@ -210,7 +210,7 @@ pub(super) struct MonitorReport {
 
 impl MonitorReport {
     /// Chooses the report to show. Returns `None` if the monitor needs no card.
-    pub fn choose(summary: &RunSummary<'_>) -> Option<MonitorReport> {
+    pub(crate) fn choose(summary: &RunSummary<'_>) -> Option<MonitorReport> {
         let active_findings = summary.view.active_findings;
         // Prefer a report that the clients contradict, and among those the one about the followed
         // node.
@@ -269,7 +269,7 @@ impl MonitorReport {
         Some(MonitorReport { node, is_healthy: unhealthy.is_none(), is_contradicted: false })
     }
 
-    pub fn sentence(self) -> String {
+    pub(crate) fn sentence(self) -> String {
         let state = match (self.is_healthy, self.is_contradicted) {
             (true, true) => "healthy, although its clients suffer",
             (true, false) => "healthy",
@@ -279,7 +279,7 @@ impl MonitorReport {
         format!("The monitor reports {} as {state}.", self.node)
     }
 
-    pub fn card(self, size: Size) -> Card {
+    pub(crate) fn card(self, size: Size) -> Card {
         let state = match (self.is_healthy, self.is_contradicted) {
             (true, _) => "healthy",
             (false, true) => "down",

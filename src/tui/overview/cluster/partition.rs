@@ -35,7 +35,7 @@ pub(super) enum Passes {
 }
 
 impl Partition {
-    pub fn of(run: &RunView<'_>) -> Partition {
+    pub(crate) fn of(run: &RunView<'_>) -> Partition {
         let cut_links = run.snapshot.links.iter().filter(|link| link.cut);
 
         // If two sides are equally large, `new` puts the wall around the one with the first node.
@@ -77,7 +77,7 @@ impl Partition {
     }
 
     /// Returns the number of sides that are partitioned from each other.
-    pub fn sides(&self) -> usize {
+    pub(crate) fn sides(&self) -> usize {
         self.walled.len() + 1
     }
 

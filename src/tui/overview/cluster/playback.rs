@@ -29,7 +29,7 @@ struct Tick {
 
 impl Playback {
     /// Records a tick that played from one simulated time to another in `duration_us` of real time.
-    pub fn record(&mut self, (from, to): (Instant, Instant), duration_us: u64) {
+    pub(crate) fn record(&mut self, (from, to): (Instant, Instant), duration_us: u64) {
         // This is the first tick, or simulated time has jumped. Earlier ticks no longer apply.
         if !self.ends_at(from) {
             self.ticks = VecDeque::from([Tick { simulated: from, real_us: 0 }]);
@@ -42,7 +42,7 @@ impl Playback {
 
     /// Returns the clock for a picture at `now`. `crossing` is the simulated time that plays in
     /// `CROSSING_US`. That speed is assumed outside the recorded ticks.
-    pub fn clock(&self, now: Instant, crossing: Span) -> RealClock<'_> {
+    pub(crate) fn clock(&self, now: Instant, crossing: Span) -> RealClock<'_> {
         let ticks = self.ends_at(now).then_some(&self.ticks);
         RealClock { ticks, ..RealClock::steady(crossing) }
     }
@@ -63,14 +63,14 @@ pub(crate) struct RealClock<'a> {
 
 impl RealClock<'_> {
     /// Returns the clock of a run that has always played at the same speed.
-    pub fn steady(crossing: Span) -> RealClock<'static> {
+    pub(crate) fn steady(crossing: Span) -> RealClock<'static> {
         RealClock { ticks: None, crossing: crossing.max(Span(1)) }
     }
 
     /// Returns the real time at which the simulated time `at` is on the screen. Between two ticks
     /// it interpolates. Before the first tick and after the last, it extrapolates at the current
     /// speed.
-    pub fn real_us(&self, at: Instant) -> i64 {
+    pub(crate) fn real_us(&self, at: Instant) -> i64 {
         let Some(ticks) = self.ticks else { return self.duration_us(at.since(Instant::ZERO)) };
         let next_index = ticks.partition_point(|tick| tick.simulated < at);
         let previous = next_index.checked_sub(1).map(|index| ticks[index]);
@@ -92,7 +92,7 @@ impl RealClock<'_> {
     }
 
     /// Returns a simulated time that was on the screen at least `ago_us` of real time before `now`.
-    pub fn before(&self, now: Instant, ago_us: i64) -> Instant {
+    pub(crate) fn before(&self, now: Instant, ago_us: i64) -> Instant {
         let present = Tick { simulated: now, real_us: self.real_us(now) };
         let wanted_us = present.real_us - ago_us;
         if let Some(ticks) = self.ticks

@@ -67,7 +67,7 @@ impl Plan {
     /// Finds the largest cards that fit. To make them fit, it gives up, in this order: the
     /// monitor's line, a few columns of the nodes' cards, the size of the clients' card, more
     /// columns of the nodes' cards, and at last the lines of the nodes' cards.
-    pub fn find(frame: &Frame<'_>, has_monitor: bool, area: Rect) -> Option<Plan> {
+    pub(crate) fn find(frame: &Frame<'_>, has_monitor: bool, area: Rect) -> Option<Plan> {
         if area.height < RING_MIN_HEIGHT {
             return None;
         }
@@ -125,17 +125,17 @@ impl Plan {
     }
 
     /// Returns whether the ring has so few rows that it leaves out details.
-    pub const fn is_low(&self) -> bool {
+    pub(crate) const fn is_low(&self) -> bool {
         self.area.height < LOW_HEIGHT
     }
 
     /// Returns whether the clients' card has no border.
-    pub fn has_bare_clients(&self) -> bool {
+    pub(crate) fn has_bare_clients(&self) -> bool {
         self.clients.is_some_and(|size| size.width == BARE_CLIENTS_WIDTH)
     }
 
     /// Returns how many arrows can be told apart in the space between the cards.
-    pub fn arrow_budget(&self, node_count: usize) -> ArrowBudget {
+    pub(crate) fn arrow_budget(&self, node_count: usize) -> ArrowBudget {
         let cells = |size: Size| usize::from(size.width * size.height);
         let free_cells = cells(self.area.as_size()).saturating_sub(node_count * cells(self.node));
         if self.area.width < NARROW_WIDTH {

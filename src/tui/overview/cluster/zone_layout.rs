@@ -58,7 +58,7 @@ pub(super) struct Layout {
 impl Layout {
     /// Finds the largest cell size at which all nodes fit, or else the smallest. Zones are side by
     /// side if possible, so that messages go in every direction.
-    pub fn find(zones: &[Zone], area: Rect) -> Layout {
+    pub(crate) fn find(zones: &[Zone], area: Rect) -> Layout {
         let most_columns = (zones.len() as u16).clamp(1, ZONE_COLUMNS_MAX);
         // First try the cells that are more than one row high, with the most columns of zones. Then
         // try every cell with every number of columns. If none fits, the last attempt is clipped to

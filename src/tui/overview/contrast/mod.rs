@@ -77,13 +77,13 @@ pub(crate) struct Runs<'a> {
 }
 
 impl Contrast {
-    pub fn caption(&self) -> Option<String> {
+    pub(crate) fn caption(&self) -> Option<String> {
         let [this, other] = self.results.as_ref()?;
         Some(format!("This run  → {this}.\nThe other → {other}."))
     }
 
     /// Fills the screen. Returns the keys that can be clicked.
-    pub fn draw(
+    pub(crate) fn draw(
         &self,
         runs: &Runs<'_>,
         options: &ViewOptions<'_>,
@@ -115,7 +115,7 @@ impl Contrast {
 }
 
 impl Side {
-    pub fn of(assessment: &Assessment<'_>, deciding_moment: Moment) -> Side {
+    pub(crate) fn of(assessment: &Assessment<'_>, deciding_moment: Moment) -> Side {
         let illustration = Illustration::of_moment(assessment.session, &deciding_moment);
         let verdict_word = comparison_word(assessment);
         Side { deciding_moment, illustration, verdict_word, fault_difference: None }

@@ -97,7 +97,7 @@ pub(crate) struct Figure<'a> {
 }
 
 impl Figure<'_> {
-    pub fn draw(
+    pub(crate) fn draw(
         &self,
         options: &ViewOptions<'_>,
         area: Rect,
@@ -131,7 +131,7 @@ impl Figure<'_> {
     }
 
     /// Returns the minimum height of the whole figure.
-    pub fn min_height(&self, options: &ViewOptions<'_>, width: u16) -> u16 {
+    pub(crate) fn min_height(&self, options: &ViewOptions<'_>, width: u16) -> u16 {
         let caption_and_title = if self.has_title(options) { 2 } else { 1 };
         let readings = self.readings_height(self.panel_width(width), Digits::Plain);
         let pictures = self.panels.iter().map(|panel| self.min_picture_height(&panel.run));

@@ -27,7 +27,7 @@ use crate::tui::overview::summary::RunSummary;
 
 /// A suggestion in the footer for what the user could try next.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Next {
+pub(crate) struct Next {
     /// The keys to press, or empty if there are none.
     pub key: String,
     /// The prompt shown to the user, such as "Heal n1. What changes?".
@@ -200,7 +200,11 @@ fn class_keys(
 /// The first of these that applies wins: wait for an armed fault to be triggered, step through an
 /// election, ask about a stale leader, ask why a failure happened, heal a fault, wait for the
 /// scenario's own fault, and inject a class that has not been tried.
-pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Command) -> String) -> Next {
+pub(crate) fn read(
+    summary: &RunSummary<'_>,
+    selected: &Target,
+    key: &dyn Fn(Command) -> String,
+) -> Next {
     let assessment = &summary.assessment;
     let session = summary.session();
     if let Some(active) = assessment.active_fault()
@@ -260,7 +264,7 @@ fn suggest_healing(summary: &RunSummary<'_>, selected: &Target, heal_key: String
 }
 
 /// Returns the footer label for the target of the next fault.
-pub fn breaks(target: &Target) -> String {
+pub(crate) fn breaks(target: &Target) -> String {
     match target {
         Target::Leader => "target leader".to_owned(),
         target => format!("target {target}"),

@@ -21,13 +21,18 @@ pub(in crate::tui::overview) struct ExtraText {
 }
 
 impl ExtraText {
-    pub const fn is_walkthrough(&self) -> bool {
+    pub(crate) const fn is_walkthrough(&self) -> bool {
         self.earlier_steps.is_some()
     }
 
     /// Returns whether a walkthrough's two sentences need more than `height` rows. The second would
     /// then be dropped, although it makes the point of the verdict.
-    pub fn is_cramped(&self, explanation: &[String; 2], width: usize, height: usize) -> bool {
+    pub(crate) fn is_cramped(
+        &self,
+        explanation: &[String; 2],
+        width: usize,
+        height: usize,
+    ) -> bool {
         if !self.is_walkthrough() {
             return false;
         }
@@ -37,7 +42,7 @@ impl ExtraText {
     }
 
     /// Wraps the explanation, and as much of the extra text as fits. Returns one span for each row.
-    pub fn wrap(
+    pub(crate) fn wrap(
         &self,
         explanation: &[String; 2],
         theme: &Theme,

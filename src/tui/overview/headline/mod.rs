@@ -23,7 +23,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// A short status in large letters, such as "NO LEADER", and the two sentences that explain it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Headline {
+pub(crate) struct Headline {
     /// The short status text in capitals, such as "NO LEADER".
     pub status: String,
     /// The theme style in which to draw the headline, which conveys its severity.
@@ -42,7 +42,7 @@ pub(super) struct StyledWord {
 impl Headline {
     /// Describes the state of a run. A walkthrough's step or verdict, if there is one, takes the
     /// place of the usual description.
-    pub fn read(summary: &RunSummary<'_>) -> Headline {
+    pub(crate) fn read(summary: &RunSummary<'_>) -> Headline {
         let assessment = &summary.assessment;
         let usual = Headline::new(usual_word(summary), explanation::of(summary));
         // A compared run shows no steps, only the verdict once that is due.

@@ -40,7 +40,7 @@ pub(crate) struct Diagram {
 
 impl Diagram {
     /// Makes a diagram that points at `event`. Returns `None` if that is not among the rows.
-    pub fn new(
+    pub(crate) fn new(
         session: &Session,
         rows: &[(EventId, DiagramEntry)],
         event: EventId,
@@ -65,7 +65,7 @@ impl Diagram {
     }
 
     /// Fills the canvas with the rows around the pointed one, shifted by `scroll`.
-    pub fn draw(&self, scroll: isize, scroll_keys: ScrollKeys, canvas: &mut Canvas<'_>) {
+    pub(crate) fn draw(&self, scroll: isize, scroll_keys: ScrollKeys, canvas: &mut Canvas<'_>) {
         let area = canvas.area;
         let has_pointer = area.width >= POINTER_MIN_WIDTH;
         let margin = if has_pointer { POINTER_WIDTH } else { 0 };

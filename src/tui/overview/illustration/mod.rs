@@ -29,7 +29,7 @@ pub(crate) enum Illustration {
 impl Illustration {
     /// Returns a sequence diagram of the step. Falls back to the stage if the step is about state,
     /// or has no messages.
-    pub fn of_step(session: &Session, step: &KeyEvent) -> Illustration {
+    pub(crate) fn of_step(session: &Session, step: &KeyEvent) -> Illustration {
         if !is_about_state(&step.fact)
             && let Some(diagram) = sequence_diagram(session, step)
         {
@@ -40,7 +40,7 @@ impl Illustration {
 
     /// Illustrates one side of a comparison. That is the stage, unless the event is about a
     /// duplicate request, which the stage cannot show.
-    pub fn of_moment(session: &Session, moment: &Moment) -> Illustration {
+    pub(crate) fn of_moment(session: &Session, moment: &Moment) -> Illustration {
         match &moment.event {
             Some(step) if is_about_duplicate(&step.fact) => Illustration::of_step(session, step),
             _ => Illustration::Stage(Still::of(session, moment)),

@@ -27,7 +27,7 @@ pub(crate) struct Still {
 }
 
 impl Still {
-    pub fn of(session: &Session, moment: &Moment) -> Still {
+    pub(crate) fn of(session: &Session, moment: &Moment) -> Still {
         let mut rewound = Box::new(session.clone());
         if moment.at < session.clock() {
             rewound.seek(Seek::Time(moment.at));
@@ -37,7 +37,7 @@ impl Still {
     }
 
     /// Draws the cluster, and highlights what triggered the event.
-    pub fn draw(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+    pub(crate) fn draw(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
         let session = &*self.session;
         let run = RunView {
             session,

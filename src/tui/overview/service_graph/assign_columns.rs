@@ -58,7 +58,7 @@ pub(super) struct Layers {
 impl Layers {
     /// Assigns the graph nodes `0..count` to columns. Cycles are broken so that lower-numbered
     /// nodes stay on the left.
-    pub fn new(count: usize, edges: Vec<(usize, usize)>) -> Layers {
+    pub(crate) fn new(count: usize, edges: Vec<(usize, usize)>) -> Layers {
         let mut graph = Graph::new();
         for node in 0..count {
             graph.add_node(node, "");
@@ -104,12 +104,12 @@ impl Layers {
     }
 
     /// Returns whether the line with index `net` is a self-loop: a service that calls itself.
-    pub fn is_loop(&self, net: usize) -> bool {
+    pub(crate) fn is_loop(&self, net: usize) -> bool {
         self.nets[net].branches[0].end == self.nets[net].node
     }
 
     /// Returns the indices in `nets` of the lines that enter `item` from the left.
-    pub fn entering(&self, item: ColumnItem) -> Vec<usize> {
+    pub(crate) fn entering(&self, item: ColumnItem) -> Vec<usize> {
         let node = match item {
             ColumnItem::PassThrough(net) => return vec![net],
             ColumnItem::Node(node) => node,
@@ -121,7 +121,7 @@ impl Layers {
 
     /// Returns the indices in `nets` of the lines that leave `item` on its right side. A self-loop
     /// is listed twice, because both of its ends are on that side.
-    pub fn leaving(&self, item: ColumnItem) -> Vec<usize> {
+    pub(crate) fn leaving(&self, item: ColumnItem) -> Vec<usize> {
         let node = match item {
             ColumnItem::PassThrough(net) => return vec![net],
             ColumnItem::Node(node) => node,

@@ -31,7 +31,7 @@ pub(super) enum Emphasis {
 }
 
 impl Emphasis {
-    pub const fn style(self) -> StyleRole {
+    pub(crate) const fn style(self) -> StyleRole {
         match self {
             Emphasis::Normal => StyleRole::Muted,
             Emphasis::Selected => StyleRole::Accent,

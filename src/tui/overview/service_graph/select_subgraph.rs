@@ -40,7 +40,7 @@ pub(super) struct PlacedSubgraph<'a> {
 impl<'a> PlacedSubgraph<'a> {
     /// Lays out all services, as boxes or else as two lines each. Returns `None` if they do not
     /// fit.
-    pub fn whole(state: &'a GraphState, area: Rect) -> Option<PlacedSubgraph<'a>> {
+    pub(crate) fn whole(state: &'a GraphState, area: Rect) -> Option<PlacedSubgraph<'a>> {
         let all = (0..state.services.len()).collect();
         let graph = Subgraph::unless_too_large(state, &all, area)?;
         if let Some(boxes) = graph.place_tallest_boxes(area) {
@@ -53,7 +53,11 @@ impl<'a> PlacedSubgraph<'a> {
     }
 
     /// Lays out as many of the services nearest to `focus` as fit in `area`.
-    pub fn around(state: &'a GraphState, focus: usize, area: Rect) -> Option<PlacedSubgraph<'a>> {
+    pub(crate) fn around(
+        state: &'a GraphState,
+        focus: usize,
+        area: Rect,
+    ) -> Option<PlacedSubgraph<'a>> {
         let Ranking { services, neighbourhood_size } = Ranking::around(state, focus);
         let nearest = |count: usize| {
             Subgraph::unless_too_large(state, &services[..count].iter().copied().collect(), area)

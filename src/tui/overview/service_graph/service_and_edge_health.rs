@@ -110,18 +110,18 @@ pub(super) struct Edge {
 
 impl Edge {
     /// Returns whether a service is the caller or the callee.
-    pub const fn touches(&self, service: usize) -> bool {
+    pub(crate) const fn touches(&self, service: usize) -> bool {
         self.caller == service || self.callee == service
     }
 
-    pub fn is_failing(&self) -> bool {
+    pub(crate) fn is_failing(&self) -> bool {
         self.calls.counts.is_failing()
     }
 
     /// Returns whether calls on this edge are failing, waiting for a connection, or stalled at a
     /// callee that has symptoms or a fault. Calls are *stalled* if one has waited for over a second
     /// in which none succeeded.
-    pub fn is_degraded(&self, services: &[Service]) -> bool {
+    pub(crate) fn is_degraded(&self, services: &[Service]) -> bool {
         let hangs = self.calls.stalled > 0 && services[self.callee].is_impaired_or_faulty();
         self.is_failing() || self.waiting > 0 || hangs
     }
@@ -199,27 +199,27 @@ impl Service {
         }
     }
 
-    pub fn count(&self, status: InstanceStatus) -> usize {
+    pub(crate) fn count(&self, status: InstanceStatus) -> usize {
         self.instances.iter().filter(|instance| instance.status == status).count()
     }
 
     /// Returns the desired number of instances: all except those on standby.
-    pub fn desired_instances(&self) -> usize {
+    pub(crate) fn desired_instances(&self) -> usize {
         self.instances.len() - self.count(InstanceStatus::Standby)
     }
 
     /// Returns whether no instance can handle a request.
-    pub fn is_down(&self) -> bool {
+    pub(crate) fn is_down(&self) -> bool {
         self.count(InstanceStatus::Ready) + self.count(InstanceStatus::Unhealthy) == 0
     }
 
-    pub fn is_failing(&self) -> bool {
+    pub(crate) fn is_failing(&self) -> bool {
         self.counts.is_failing()
     }
 
     /// Returns whether the service has symptoms, whatever their cause: it is failing requests, is
     /// saturated, or has an unhealthy or stopped instance.
-    pub fn is_impaired(&self) -> bool {
+    pub(crate) fn is_impaired(&self) -> bool {
         let unavailable =
             [InstanceStatus::Unhealthy, InstanceStatus::Crashed, InstanceStatus::Paused];
         self.is_failing()
@@ -229,7 +229,7 @@ impl Service {
     }
 
     /// Returns whether at least 90% of the workers are busy, and the queue is full or long.
-    pub fn is_saturated(&self) -> bool {
+    pub(crate) fn is_saturated(&self) -> bool {
         let workers = self.workers();
         let queue = self.queue();
         let is_busy = workers.capacity > 0 && workers.used * 10 >= workers.capacity * 9;
@@ -241,11 +241,11 @@ impl Service {
         self.is_impaired() || self.fault.is_some()
     }
 
-    pub fn workers(&self) -> Usage {
+    pub(crate) fn workers(&self) -> Usage {
         Usage::total(self.instances.iter().map(|instance| instance.utilisation.workers))
     }
 
-    pub fn queue(&self) -> Usage {
+    pub(crate) fn queue(&self) -> Usage {
         Usage::total(self.instances.iter().map(|instance| instance.utilisation.queue))
     }
 }
@@ -268,7 +268,7 @@ pub(super) struct GraphState {
 }
 
 impl GraphState {
-    pub fn read(summary: &RunSummary<'_>, flow: &Flow) -> GraphState {
+    pub(crate) fn read(summary: &RunSummary<'_>, flow: &Flow) -> GraphState {
         let count = flow.layout.services.len();
         let services = (0..count).map(|index| Service::read(summary.view, flow, index)).collect();
         let mut state = GraphState { services, edges: Vec::new() };

@@ -44,7 +44,7 @@ pub(super) enum Shape {
 
 impl Shape {
     /// Returns the minimum number of blank rows between two services of this shape.
-    pub const fn spacing(self) -> u16 {
+    pub(crate) const fn spacing(self) -> u16 {
         match self {
             Shape::TwoLines => 1,
             Shape::Box(_) | Shape::OneLine | Shape::Name => 0,
@@ -60,7 +60,7 @@ pub(super) struct Line {
 }
 
 impl Line {
-    pub const fn new(style: StyleRole, wordings: Vec<String>) -> Line {
+    pub(crate) const fn new(style: StyleRole, wordings: Vec<String>) -> Line {
         Line { style, wordings }
     }
 }
@@ -121,7 +121,7 @@ impl Node<'_> {
 
     /// Returns the minimum size needed to draw the service. The size does not depend on its status
     /// or the selection, so that the layout stays stable.
-    pub fn size(&self) -> Size {
+    pub(crate) fn size(&self) -> Size {
         let name = self.indent() + self.title().width() as u16;
         // A box adds its two corners to the name. `TwoLines` indents the status by one column.
         // `OneLine` adds two blanks before the status and one after it. `Name` adds room for ` ✗`.
@@ -134,7 +134,7 @@ impl Node<'_> {
     }
 
     /// Draws the service, and returns the column after the text in its top row.
-    pub fn draw(&self, area: Rect, canvas: &mut Canvas<'_>) -> u16 {
+    pub(crate) fn draw(&self, area: Rect, canvas: &mut Canvas<'_>) -> u16 {
         let service = self.service;
         let title_style = if self.is_selected { StyleRole::Accent } else { StyleRole::Title };
         if let Shape::Box(_) = self.shape {

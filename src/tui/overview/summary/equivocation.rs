@@ -14,7 +14,7 @@ use crate::tui::views::RECORDS_READ_MAX;
 
 /// The value that each correct node received for one write.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Equivocation {
+pub(crate) struct Equivocation {
     /// The log index or sequence number of the write.
     pub sequence_number: u64,
     /// The Byzantine nodes.
@@ -46,7 +46,7 @@ type Receipts<'a> = BTreeMap<Address, Receipt<'a>>;
 impl Equivocation {
     /// Finds the first write for which two correct nodes received different values. Returns `None`
     /// if there is none yet, or the fault is not an equivocation.
-    pub fn find_first(session: &Session, fault: &Fault) -> Option<Equivocation> {
+    pub(crate) fn find_first(session: &Session, fault: &Fault) -> Option<Equivocation> {
         let FaultSpec::Equivocate { .. } = fault.spec else { return None };
         let byzantine_nodes = session.targets_of(fault.id)?;
         let activation = session.activation_of(fault.id)?;

@@ -28,7 +28,7 @@ use crate::tui::widgets::assessment_text as text;
 
 /// Everything that the overview reports about the run so far.
 #[derive(Debug)]
-pub struct RunSummary<'a> {
+pub(crate) struct RunSummary<'a> {
     /// The view of the run that this summary was computed from.
     pub view: &'a RunView<'a>,
     /// The fault that the overview reports on: the newest unhealed one, or else the newest healed
@@ -93,7 +93,7 @@ pub struct RunSummary<'a> {
 
 /// The fault that the overview shows.
 #[derive(Debug)]
-pub struct ShownFault<'a> {
+pub(crate) struct ShownFault<'a> {
     pub fault: &'a Fault,
     /// When the fault was injected.
     pub at: Instant,
@@ -101,7 +101,7 @@ pub struct ShownFault<'a> {
 
 /// Statistics on client requests.
 #[derive(Debug, Default)]
-pub struct RequestSummary {
+pub(crate) struct RequestSummary {
     /// Number of requests that finished since the fault, or in the last few seconds if there is no
     /// fault.
     pub ended: usize,
@@ -117,7 +117,7 @@ pub struct RequestSummary {
 
 impl<'a> RunSummary<'a> {
     /// Computes the summary of a run.
-    pub fn read(run: &'a RunView<'a>) -> RunSummary<'a> {
+    pub(crate) fn read(run: &'a RunView<'a>) -> RunSummary<'a> {
         let mut summary = RunSummary::without_diagram(run);
         summary.diagram = run.session.diagram(run.snapshot, summary.faulty_node());
         summary
@@ -221,12 +221,12 @@ impl<'a> RunSummary<'a> {
     }
 
     /// Returns the nodes that have not crashed and consider themselves leader, highest epoch first.
-    pub fn leaders(&self) -> Vec<&'a NodeSnapshot> {
+    pub(crate) fn leaders(&self) -> Vec<&'a NodeSnapshot> {
         assessment::leaders(self.snapshot())
     }
 
     /// Returns the leader with the highest epoch, or `None` if a rival claims the same one.
-    pub fn current_leader(&self) -> Option<&'a NodeSnapshot> {
+    pub(crate) fn current_leader(&self) -> Option<&'a NodeSnapshot> {
         let leaders = self.leaders();
         let first = *leaders.first()?;
         let has_rival = leaders.get(1).is_some_and(|next| next.status.epoch >= first.status.epoch);
@@ -235,14 +235,14 @@ impl<'a> RunSummary<'a> {
     }
 
     /// Returns the running candidate or pre-candidate with the highest epoch.
-    pub fn candidate(&self) -> Option<&'a NodeSnapshot> {
+    pub(crate) fn candidate(&self) -> Option<&'a NodeSnapshot> {
         let candidates = self.snapshot().nodes.iter().filter(|node| is_running_candidate(node));
         candidates.max_by_key(|node| node.status.epoch)
     }
 
     /// Describes the share of client requests that failed lately. Returns `None` if all succeeded
     /// or the scenario is not a service graph.
-    pub fn unserved(&self) -> Option<String> {
+    pub(crate) fn unserved(&self) -> Option<String> {
         let mut served = 0.0;
         let mut failed = 0.0;
         for client_group in self.flow.as_ref()?.visits.values() {
@@ -263,18 +263,18 @@ impl<'a> RunSummary<'a> {
 
     /// Returns whether the logs have diverged: two nodes hold different entries at the same log
     /// index.
-    pub fn is_forked(&self) -> bool {
+    pub(crate) fn is_forked(&self) -> bool {
         self.view.active_findings.iter().any(|finding| properties::is_divergence(finding))
     }
 
     /// Formats a simulated time. A replay of a real incident uses the time of day, such as `16:30
     /// UTC`.
-    pub fn when(&self, at: Instant) -> String {
+    pub(crate) fn when(&self, at: Instant) -> String {
         text::when(&self.assessment, at)
     }
 
     /// Returns the simulated time elapsed since `at`.
-    pub fn ago(&self, at: Instant) -> Span {
+    pub(crate) fn ago(&self, at: Instant) -> Span {
         self.snapshot().now.since(at)
     }
 }

@@ -16,17 +16,17 @@ const CANDIDATES_MAX: usize = 3;
 /// The votes that a candidate has received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Votes {
-    pub candidate: Address,
+    pub(crate) candidate: Address,
     /// Votes received, including the candidate's own.
-    pub have: usize,
+    pub(crate) have: usize,
     /// Votes needed to win.
-    pub need: usize,
+    pub(crate) need: usize,
     /// Number of voting members.
-    pub all: usize,
+    pub(crate) all: usize,
 }
 
 /// Counts the votes of the candidate that is closest to winning the highest term.
-pub fn votes(summary: &RunSummary<'_>) -> Option<Votes> {
+pub(crate) fn votes(summary: &RunSummary<'_>) -> Option<Votes> {
     let epoch = summary.candidate()?.status.epoch;
     let rivals = summary.snapshot().nodes.iter().filter(|node| node.status.epoch == epoch);
     let counted = rivals.filter_map(|node| votes_for(summary, node)).take(CANDIDATES_MAX);
@@ -62,7 +62,7 @@ pub(crate) fn votes_for(summary: &RunSummary<'_>, candidate: &NodeSnapshot) -> O
 }
 
 /// Returns the node whose election timeout expires next, and the time remaining.
-pub fn next_to_ask(summary: &RunSummary<'_>) -> Option<(Address, Span)> {
+pub(crate) fn next_to_ask(summary: &RunSummary<'_>) -> Option<(Address, Span)> {
     let nodes = &summary.snapshot().nodes;
     if nodes.len() > TIMER_NODES_MAX {
         return None;

@@ -13,7 +13,7 @@ use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum caption height, which leaves room for the diagram on a 30-row screen.
-pub const ROWS_MAX: usize = 6;
+pub(crate) const ROWS_MAX: usize = 6;
 /// Number of blank cells between an answer's text, its votes and its explanation.
 const GAP: usize = 3;
 /// Width of the prefix before an answer option, such as `✓ B  `.
@@ -21,7 +21,7 @@ pub(super) const PREFIX_WIDTH: usize = 5;
 
 /// The caption for one slide of a talk: a statement, or a question with its answer options.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Card {
+pub(crate) struct Card {
     /// Title of the simulation run on screen. Empty unless the talk has several runs.
     pub run: String,
     /// The main statement or question.
@@ -34,7 +34,7 @@ pub struct Card {
 
 /// One answer option of a multiple-choice question in a talk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct AnswerOption {
+pub(crate) struct AnswerOption {
     /// The answer text.
     pub text: String,
     /// The audience's votes for this answer, as text. Empty while the votes are hidden to avoid
@@ -106,7 +106,7 @@ impl AnswerOption {
 
 impl Card {
     /// Wraps the caption into rows of `width` columns.
-    pub fn rows(&self, width: usize) -> Vec<Vec<(StyleRole, String)>> {
+    pub(crate) fn rows(&self, width: usize) -> Vec<Vec<(StyleRole, String)>> {
         let run = spans::paragraph(StyleRole::Accent, &self.run, width);
         let caption = spans::paragraph(StyleRole::Title, &self.statement, width);
         [run, caption, self.answer_rows(width)].concat()

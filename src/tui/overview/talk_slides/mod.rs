@@ -42,7 +42,7 @@ pub enum Page {
 }
 
 /// Draws the talk's current slide, if there is one.
-pub fn draw(
+pub(crate) fn draw(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,

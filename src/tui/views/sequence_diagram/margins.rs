@@ -41,7 +41,7 @@ pub(super) struct Margins<'a, 'b> {
 impl Margins<'_, '_> {
     /// Explains abbreviated values above the captions, if there is room. The legend is left out if
     /// the diagram has no clients or no values, or shows a graph of services.
-    pub fn draw_legend(&mut self) {
+    pub(crate) fn draw_legend(&mut self) {
         let Some(legend) = self.value_legend() else { return };
         let width = legend.iter().map(|line| line.width() as u16).max().unwrap_or(0);
         let area = self.caption_area(self.canvas.area.y);
@@ -66,7 +66,7 @@ impl Margins<'_, '_> {
     }
 
     /// Draws both margins of the line in the screen row `y`.
-    pub fn draw(&mut self, line: &Line<'_>, y: u16, is_selected: bool) {
+    pub(crate) fn draw(&mut self, line: &Line<'_>, y: u16, is_selected: bool) {
         let area = self.caption_area(y);
         match line {
             Line::Blank(_) => {}

@@ -250,7 +250,7 @@ struct Track {
 
 impl Tracks {
     /// Gives each late message the column nearest its receiver that no other track is using.
-    pub fn new(rows: &[Row], columns: &Columns) -> Tracks {
+    pub(crate) fn new(rows: &[Row], columns: &Columns) -> Tracks {
         let lanes = (columns.pitch / PITCH_PER_LANE).clamp(1, LANES_MAX);
         let mut last_row_in_column: BTreeMap<u16, usize> = BTreeMap::new();
         let mut by_id = BTreeMap::new();

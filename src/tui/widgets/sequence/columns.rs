@@ -59,7 +59,11 @@ enum Form {
 impl Columns {
     /// Chooses the margins, and divides the remaining width evenly between the lifelines. Returns
     /// `None` if they do not fit.
-    pub fn new(sequence: &Sequence, options: Options, canvas: &Canvas<'_>) -> Option<Columns> {
+    pub(crate) fn new(
+        sequence: &Sequence,
+        options: Options,
+        canvas: &Canvas<'_>,
+    ) -> Option<Columns> {
         let lifelines = &sequence.lifelines;
         let area = canvas.area;
 
@@ -90,7 +94,11 @@ impl Columns {
     }
 
     /// Draws the headings, and returns the place of each name.
-    pub fn draw_headings(&self, lifelines: &[Lifeline], canvas: &mut Canvas<'_>) -> Vec<Rect> {
+    pub(crate) fn draw_headings(
+        &self,
+        lifelines: &[Lifeline],
+        canvas: &mut Canvas<'_>,
+    ) -> Vec<Rect> {
         let form = self.choose_form(lifelines, canvas);
         let area = canvas.area;
         let mut names = Vec::new();

@@ -45,7 +45,7 @@ pub(super) struct LineTime {
 }
 
 impl Lines {
-    pub fn new(painter: &Painter<'_, '_>, options: Options) -> Lines {
+    pub(crate) fn new(painter: &Painter<'_, '_>, options: Options) -> Lines {
         let rows = &painter.sequence.rows;
         let area = painter.canvas.area;
         let ys = area.y + HEADING_ROWS..area.bottom();
@@ -83,7 +83,7 @@ impl Lines {
     }
 
     /// Returns the line of a row. A hidden row is just above the first line or just below the last.
-    pub fn y(&self, index: usize) -> u16 {
+    pub(crate) fn y(&self, index: usize) -> u16 {
         match self.rows.iter().find(|line| line.index == index) {
             Some(line) => line.y,
             None if self.rows.first().is_some_and(|first| index < first.index) => self.ys.start - 1,
@@ -92,7 +92,10 @@ impl Lines {
     }
 
     /// Lists every line, with or without a row.
-    pub fn times<'a>(&'a self, sequence: &'a Sequence) -> impl Iterator<Item = LineTime> + 'a {
+    pub(crate) fn times<'a>(
+        &'a self,
+        sequence: &'a Sequence,
+    ) -> impl Iterator<Item = LineTime> + 'a {
         self.ys.clone().map(|y| self.time_at(y, &sequence.rows))
     }
 

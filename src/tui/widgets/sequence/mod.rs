@@ -49,7 +49,7 @@ pub(crate) struct Lifeline {
 }
 
 impl Lifeline {
-    pub fn named(name: String) -> Lifeline {
+    pub(crate) fn named(name: String) -> Lifeline {
         Lifeline {
             name,
             style: StyleRole::Title,
@@ -94,7 +94,7 @@ pub(crate) struct Row {
 }
 
 impl Row {
-    pub const fn new(at: u32, from: usize, shape: Shape, text: String) -> Row {
+    pub(crate) const fn new(at: u32, from: usize, shape: Shape, text: String) -> Row {
         Row {
             at,
             from,
@@ -107,7 +107,7 @@ impl Row {
         }
     }
 
-    pub fn ends(&self) -> &[End] {
+    pub(crate) fn ends(&self) -> &[End] {
         if let Shape::Arrow(ends) = &self.shape { ends } else { &[] }
     }
 
@@ -250,7 +250,7 @@ pub(crate) struct Drawing {
 
 impl Sequence {
     /// Draws the diagram over the whole of `area`.
-    pub fn draw(
+    pub(crate) fn draw(
         &self,
         bars: Bars<'_>,
         options: Options,

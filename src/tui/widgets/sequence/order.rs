@@ -39,7 +39,7 @@ struct ArrangedRow {
 impl Sequence {
     /// Sets the rows from entries in the order of their arrival. Returns the indices of the entries
     /// that each row shows.
-    pub fn arrange(&mut self, entries: &[Entry]) -> Vec<Vec<usize>> {
+    pub(crate) fn arrange(&mut self, entries: &[Entry]) -> Vec<Vec<usize>> {
         let mut rows = split_late_messages(entries);
         rows.sort_by_key(|arranged| arranged.row.at);
 

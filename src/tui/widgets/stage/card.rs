@@ -63,7 +63,7 @@ enum EpochBorder {
 }
 
 impl Card {
-    pub fn new(name: impl Into<String>, size: Size) -> Card {
+    pub(crate) fn new(name: impl Into<String>, size: Size) -> Card {
         Card {
             size,
             border: (BorderStyle::Round, StyleRole::Border),
@@ -79,12 +79,12 @@ impl Card {
     }
 
     /// Returns the number of columns that a line has on a card of this width.
-    pub const fn room(width: u16) -> usize {
+    pub(crate) const fn room(width: u16) -> usize {
         width.saturating_sub(FRAME_WIDTH) as usize
     }
 
     /// Returns the size of a card with this many lines of this width.
-    pub const fn size_for(room: u16, lines: u16) -> Size {
+    pub(crate) const fn size_for(room: u16, lines: u16) -> Size {
         Size::new(room + FRAME_WIDTH, lines + 2)
     }
 

@@ -24,12 +24,12 @@ pub(super) struct Pen {
 }
 
 impl Pen {
-    pub const fn solid(style: StyleRole) -> Pen {
+    pub(crate) const fn solid(style: StyleRole) -> Pen {
         Pen { style, step: 1 }
     }
 
     /// Returns a pen that draws only one dot in `step`. Its line does not reserve its cells.
-    pub const fn faint(style: StyleRole, step: usize) -> Pen {
+    pub(crate) const fn faint(style: StyleRole, step: usize) -> Pen {
         Pen { style, step }
     }
 }

@@ -76,7 +76,7 @@ pub(super) struct Enclosure {
 }
 
 impl Enclosure {
-    pub fn contains(&self, at: Position) -> bool {
+    pub(crate) fn contains(&self, at: Position) -> bool {
         self.parts.iter().any(|part| part.contains(at))
     }
 }
@@ -97,7 +97,7 @@ pub(super) struct Endpoint {
 }
 
 impl Ground {
-    pub fn new(area: Rect, frames: Vec<Rect>) -> Ground {
+    pub(crate) fn new(area: Rect, frames: Vec<Rect>) -> Ground {
         let mut ground = Ground {
             area,
             frames: Vec::new(),
@@ -119,7 +119,7 @@ impl Ground {
 
     /// Returns the ground of a picture that is already drawn, in which only blank cells are free. A
     /// mark may pass over the picture, except for the `frames`.
-    pub fn around_text(area: Rect, frames: Vec<Rect>, canvas: &Canvas<'_>) -> Ground {
+    pub(crate) fn around_text(area: Rect, frames: Vec<Rect>, canvas: &Canvas<'_>) -> Ground {
         let mut ground = Ground::new(area, frames);
         for row in area.rows() {
             let taken: Vec<bool> = row.positions().map(|at| !canvas.is_blank(at.x, at.y)).collect();
@@ -136,7 +136,7 @@ impl Ground {
 
     /// Locates one end of the line from `end` to `other_end`. Each is the index of a card, or of a
     /// port counted after the cards.
-    pub fn endpoint(&self, end: usize, other_end: usize) -> Option<Endpoint> {
+    pub(crate) fn endpoint(&self, end: usize, other_end: usize) -> Option<Endpoint> {
         if let Some(&frame) = self.frames.get(end) {
             return Some(Endpoint { card: end, target: frame });
         }
@@ -153,17 +153,17 @@ impl Ground {
         Some(Endpoint { card, target })
     }
 
-    pub fn enclosure_of(&self, card: usize) -> Option<&Enclosure> {
+    pub(crate) fn enclosure_of(&self, card: usize) -> Option<&Enclosure> {
         self.enclosures.iter().find(|enclosure| enclosure.cards.contains(&card))
     }
 
     /// Returns whether the stage is so low that lines run close together.
-    pub const fn is_low(&self) -> bool {
+    pub(crate) const fn is_low(&self) -> bool {
         self.area.height < super::LOW_HEIGHT
     }
 
     /// Returns whether the stage is so narrow that labels may touch the cards.
-    pub const fn is_narrow(&self) -> bool {
+    pub(crate) const fn is_narrow(&self) -> bool {
         self.area.width < super::NARROW_WIDTH
     }
 
@@ -178,21 +178,21 @@ impl Ground {
 
     /// Returns the layer of a cell. Cells outside the area count as cards, so nothing is drawn
     /// there.
-    pub fn layer(&self, at: Position) -> Layer {
+    pub(crate) fn layer(&self, at: Position) -> Layer {
         self.index(at).map_or(Layer::Card, |index| self.layers[index])
     }
 
-    pub fn is_all(&self, area: Rect, layer: Layer) -> bool {
+    pub(crate) fn is_all(&self, area: Rect, layer: Layer) -> bool {
         area.positions().all(|at| self.layer(at) == layer)
     }
 
-    pub fn set(&mut self, at: Position, layer: Layer) {
+    pub(crate) fn set(&mut self, at: Position, layer: Layer) {
         if let Some(index) = self.index(at) {
             self.layers[index] = layer;
         }
     }
 
-    pub fn fill(&mut self, area: Rect, layer: Layer) {
+    pub(crate) fn fill(&mut self, area: Rect, layer: Layer) {
         for row in area.intersection(self.area).rows() {
             if let Some(first) = self.index(row.as_position()) {
                 self.layers[first..first + usize::from(row.width)].fill(layer);
@@ -201,7 +201,7 @@ impl Ground {
     }
 
     /// Returns what it costs a line between the cards `ends` to pass through a cell.
-    pub fn crossing_cost(&self, at: Position, ends: [usize; 2]) -> usize {
+    pub(crate) fn crossing_cost(&self, at: Position, ends: [usize; 2]) -> usize {
         if self.layer(at) == Layer::Card || self.is_in_other_enclosure(at, ends) {
             return BLOCKED_COST;
         }

@@ -81,14 +81,14 @@ pub(crate) struct Seating {
 
 impl Stage {
     /// Seats the cards on a ring, if they fit.
-    pub fn ring(&self, area: Rect) -> Option<Seating> {
+    pub(crate) fn ring(&self, area: Rect) -> Option<Seating> {
         let order = self.seat_order();
         let seats = ring::around(area, &self.sizes_of(&order), self.outsiders.len())?;
         Some(Seating { area, seats: by_card(&order, seats), middle: area, is_grid: false })
     }
 
     /// Seats three cards in the corners of a triangle, the first at the top.
-    pub fn triangle(&self, area: Rect) -> Option<Seating> {
+    pub(crate) fn triangle(&self, area: Rect) -> Option<Seating> {
         let [top, right, left, ..] = &self.cards[..] else { return None };
         let top_x = area.width.checked_sub(top.size.width)? / 2;
         let right_x = area.width.checked_sub(right.size.width)?;
@@ -103,7 +103,7 @@ impl Stage {
     }
 
     /// Seats each card in the given column and row, if they fit.
-    pub fn grid(&self, places: &[Seat], area: Rect) -> Option<Seating> {
+    pub(crate) fn grid(&self, places: &[Seat], area: Rect) -> Option<Seating> {
         let sizes: Vec<Size> = self.cards.iter().map(|card| card.size).collect();
         let seats = grid::spread(area, &sizes, places)?;
         let height = seats.iter().map(|seat| seat.bottom() - area.y).max()?;
@@ -113,7 +113,7 @@ impl Stage {
 
     /// Seats the cards in rows from the top, for an area that is too flat for a ring. The last
     /// rows may lie beneath the area.
-    pub fn rows(&self, area: Rect) -> Seating {
+    pub(crate) fn rows(&self, area: Rect) -> Seating {
         let order = self.seat_order();
         let seats = ring::in_rows(area, &self.sizes_of(&order));
         let middle = Rect { y: area.bottom(), height: 1, ..area };
@@ -143,7 +143,7 @@ impl Stage {
     }
 
     /// Draws the fences, then the cards, and then the messages.
-    pub fn draw(&self, seating: &Seating, canvas: &mut Canvas<'_>) -> Drawing {
+    pub(crate) fn draw(&self, seating: &Seating, canvas: &mut Canvas<'_>) -> Drawing {
         let frames = ring::grown(seating, &self.cards);
         let mut ground = Ground::new(seating.area, frames.clone());
         ground.routing = Routing::Bending { middle: seating.middle };
@@ -173,7 +173,7 @@ impl Stage {
     }
 
     /// Draws each card as one row, for an area in which no seating fits.
-    pub fn draw_list(&self, area: Rect, canvas: &mut Canvas<'_>) -> Drawing {
+    pub(crate) fn draw_list(&self, area: Rect, canvas: &mut Canvas<'_>) -> Drawing {
         let title_width = self.cards.iter().map(Card::title_width).max().unwrap_or(0);
         let mut cards = Vec::new();
         for (card, row) in self.cards.iter().zip(area.rows()) {
@@ -194,12 +194,12 @@ fn by_card(order: &[usize], seats: Vec<Rect>) -> Vec<Rect> {
 
 impl Seating {
     /// Returns the number of rows from the top of the area to the bottom of the lowest card.
-    pub fn height(&self) -> u16 {
+    pub(crate) fn height(&self) -> u16 {
         self.seats.iter().map(|seat| seat.bottom() - self.area.y).max().unwrap_or(0)
     }
 
     /// Returns the fewest columns between two cards that are side by side.
-    pub fn least_gap(&self) -> u16 {
+    pub(crate) fn least_gap(&self) -> u16 {
         let mut least = u16::MAX;
         for left in &self.seats {
             for right in &self.seats {
@@ -212,7 +212,7 @@ impl Seating {
         least
     }
 
-    pub fn fits(&self) -> bool {
+    pub(crate) fn fits(&self) -> bool {
         self.seats.iter().all(|seat| seat.intersection(self.area) == *seat)
     }
 }

@@ -61,7 +61,7 @@ pub(super) struct Path {
 
 impl Path {
     /// Finds the path between two cards. `lane` moves it sideways, by a number of lanes.
-    pub fn between(
+    pub(crate) fn between(
         ground: &Ground,
         (from, to): (usize, usize),
         lane: f32,
@@ -91,23 +91,23 @@ impl Path {
     }
 
     /// Returns the index of the dot at a share of the way, from 0 to 1.
-    pub fn index_at(&self, share: f32) -> usize {
+    pub(crate) fn index_at(&self, share: f32) -> usize {
         (self.last_index() as f32 * share.clamp(0.0, 1.0)).round() as usize
     }
 
-    pub fn cell(&self, index: usize) -> Position {
+    pub(crate) fn cell(&self, index: usize) -> Position {
         cell(self.dots[index.min(self.dots.len() - 1)])
     }
 
     /// Returns the direction of travel at a dot.
-    pub fn heading(&self, index: usize) -> Dot {
+    pub(crate) fn heading(&self, index: usize) -> Dot {
         let (x_before, y_before) = self.dots[index.saturating_sub(HEADING_REACH)];
         let (x_after, y_after) = self.dots[self.last_index().min(index + HEADING_REACH)];
         (x_after - x_before, y_after - y_before)
     }
 
     /// Returns the arrowhead that points along the path at a dot.
-    pub fn arrowhead_at(&self, index: usize) -> char {
+    pub(crate) fn arrowhead_at(&self, index: usize) -> char {
         let (dx, dy) = self.heading(index);
         if dx.abs() > dy.abs() {
             if dx > 0 { '►' } else { '◄' }
@@ -119,7 +119,7 @@ impl Path {
     }
 
     /// Returns the arrowhead for the path's end, which points into the card there.
-    pub fn arrowhead(&self) -> char {
+    pub(crate) fn arrowhead(&self) -> char {
         let card = self.destination;
         let tip = self.cell(self.last_index());
         let (dx, dy) = self.heading(self.last_index());

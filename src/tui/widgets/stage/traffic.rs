@@ -58,7 +58,7 @@ impl Packet {
     }
 
     /// Returns whether it travels between two cards, in either direction.
-    pub const fn connects(&self, one: usize, other: usize) -> bool {
+    pub(crate) const fn connects(&self, one: usize, other: usize) -> bool {
         (self.from == one && self.to == other) || (self.from == other && self.to == one)
     }
 }

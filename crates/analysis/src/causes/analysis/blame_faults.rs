@@ -20,9 +20,9 @@ use crate::causes::counterfactual::rerun::Reproduction;
 use crate::causes::trace::backward_slice::Strength;
 
 /// How much earlier or later a violation can come in a rerun, and still be the same one.
-pub const SHIFT_MAX: Span = Span::secs(1);
+pub(crate) const SHIFT_MAX: Span = Span::secs(1);
 /// Two runs whose numbers of failed requests differ by at most this much are treated as equal.
-pub const NOISE_TOLERANCE: u64 = 2;
+pub(crate) const NOISE_TOLERANCE: u64 = 2;
 /// A failure counts as persisting in a rerun if at least this percentage of its harm (such as
 /// failed requests) remains.
 const PERSISTS_PERCENT: u64 = 70;
@@ -39,13 +39,13 @@ const RESEEDED_RERUNS: u64 = 3;
 
 /// Returns whether so few requests failed (at most a tenth of the slow ones) that they are just the
 /// worst of the slow ones. On another node, the same fault may then fail none by chance.
-pub const fn is_tail(failed: u64, slow: u64) -> bool {
+pub(crate) const fn is_tail(failed: u64, slow: u64) -> bool {
     failed * 10 <= slow
 }
 
 /// A rerun that omits some faults, to measure how much of the failure remains without them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Omission {
+pub(crate) enum Omission {
     /// The rerun omits these faults and keeps the original seed.
     Faults(BTreeSet<FaultId>),
     /// The rerun omits this fault, and lets the other faults resolve targets such as "the leader"
@@ -69,7 +69,7 @@ type MeasureHarm<'a> = &'a dyn Fn(&Omission) -> Option<u64>;
 ///
 /// # Errors
 /// Returns the rerun that is needed next.
-pub fn find_causes(
+pub(crate) fn find_causes(
     proposed: &[FaultId],
     all: &BTreeSet<FaultId>,
     measure: MeasureHarm<'_>,

@@ -113,7 +113,7 @@ impl CauseAnalysis {
     }
 
     /// Returns the requests that the failure consists of, in the order in which they ended.
-    pub fn harmed_requests(&self) -> Vec<HarmedRequest> {
+    pub(crate) fn harmed_requests(&self) -> Vec<HarmedRequest> {
         let Some(original) = &self.original else { return Vec::new() };
         let Some(harm) = self.outage_harm() else { return Vec::new() };
         let attempts =
@@ -150,7 +150,7 @@ impl CauseAnalysis {
 
     /// Selects the steps between the faults and the finding. Passes each to `visit`, with its form
     /// as an error of the chain and its ending.
-    pub fn visit_steps(&self, visit: &mut dyn FnMut(&Step<'_>, Finding, Option<Ending>)) {
+    pub(crate) fn visit_steps(&self, visit: &mut dyn FnMut(&Step<'_>, Finding, Option<Ending>)) {
         let Some(original) = &self.original else { return };
         let Some(detector) = &original.measurements.detector else { return };
 

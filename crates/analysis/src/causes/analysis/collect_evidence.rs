@@ -30,7 +30,7 @@ use crate::causes::trace::shorten_causal_path;
 /// Data collected in one pass over a run's trace: the harm to clients and, optionally, abnormal
 /// cluster conditions.
 #[derive(Debug)]
-pub struct Measurements {
+pub(crate) struct Measurements {
     pub harm: HarmLog,
     pub leaders: Leaders,
     pub detector: Option<ConditionDetector>,
@@ -39,13 +39,13 @@ pub struct Measurements {
 impl Measurements {
     /// Creates empty measurements. Harm to clients is always measured. Abnormal conditions are
     /// logged only if `focus` gives the requests and nodes of the failure.
-    pub fn new(scenario: &Scenario, is_custom: bool, focus: Option<Focus>) -> Measurements {
+    pub(crate) fn new(scenario: &Scenario, is_custom: bool, focus: Option<Focus>) -> Measurements {
         let detector = focus.map(|focus| ConditionDetector::new(scenario, is_custom, focus));
         Measurements { harm: scenario.harm_log(), leaders: Leaders::default(), detector }
     }
 
     /// Measures a session's run from the trace records that it has not discarded.
-    pub fn of_session(session: &Session, focus: Focus) -> Measurements {
+    pub(crate) fn of_session(session: &Session, focus: Focus) -> Measurements {
         let is_custom = session.custom_protocol().is_some();
         let mut measurements = Measurements::new(session.scenario(), is_custom, Some(focus));
         // Replay the stored records, each with the oracle signals that it triggered. Both lists are
@@ -63,7 +63,7 @@ impl Measurements {
         measurements
     }
 
-    pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
+    pub(crate) fn observe(&mut self, record: &Record, signals: &[Signal]) {
         self.harm.observe(record, signals);
         self.leaders.observe(record);
         if let Some(detector) = &mut self.detector {
@@ -105,7 +105,7 @@ pub(super) struct Onset {
 impl OriginalRun {
     /// Reads the evidence about `finding` from `trace`. `inputs` are the run's timed commands, such
     /// as fault injections.
-    pub fn read(
+    pub(crate) fn read(
         trace: &dyn Memory,
         scenario: &Scenario,
         inputs: &[TimedInput],
@@ -169,7 +169,7 @@ impl OriginalRun {
     }
 
     /// Lists the faults that were applied at or before `cutoff`.
-    pub fn faults_until(&self, cutoff: Instant) -> BTreeSet<FaultId> {
+    pub(crate) fn faults_until(&self, cutoff: Instant) -> BTreeSet<FaultId> {
         self.onsets
             .iter()
             .filter(|(_, onset)| onset.at <= cutoff)

@@ -65,12 +65,12 @@ pub struct Reruns {
     pub harm: Harm,
     /// The period in which the harm was counted.
     #[cfg(any(test, feature = "testing"))]
-    pub period: faultlab_protocols::oracles::client_harm::Period,
+    pub(crate) period: faultlab_protocols::oracles::client_harm::Period,
     /// The faults that the reruns included. Any others began too late to be causes.
     #[cfg(any(test, feature = "testing"))]
-    pub included: BTreeSet<FaultId>,
+    pub(crate) included: BTreeSet<FaultId>,
     /// The amount of the harm in the rerun without each fault.
-    pub without: SmallMap<FaultId, u64>,
+    pub(crate) without: SmallMap<FaultId, u64>,
     /// Whether the reruns could neither blame a fault nor rule all of them out.
     pub is_inconclusive: bool,
 }

@@ -22,7 +22,7 @@ const MANY_SLOW_REQUESTS: u64 = 5 * NOISE_TOLERANCE;
 
 /// The harm to look for in a rerun, and when to look for it.
 #[derive(Clone, Copy, Debug)]
-pub struct FailureWindow {
+pub(crate) struct FailureWindow {
     /// The kind of client-visible harm, such as failed requests, by which reruns are compared.
     /// `None` if the finding is an internal error.
     pub harm: Option<Harm>,
@@ -39,7 +39,7 @@ pub struct FailureWindow {
 impl FailureWindow {
     /// Determines the kind of harm and the time window of the failure that consists of `finding`
     /// and the related findings in `also`. `end` is the end of the run.
-    pub fn new(
+    pub(crate) fn new(
         session: &Session,
         finding: &Finding,
         also: &[Finding],
@@ -118,7 +118,7 @@ impl FailureWindow {
     /// Moves the cutoff so that the run's first fault, which began at `onset`, can be a cause if
     /// over three quarters of the harm came after it. For example, 2 requests fail by chance at
     /// 1 s and begin the episode, and then a crash at 5 s fails 300 more.
-    pub fn include_first_fault(&mut self, original: &HarmLog, onset: Instant) {
+    pub(crate) fn include_first_fault(&mut self, original: &HarmLog, onset: Instant) {
         let Some(harm) = self.request_harm() else { return };
         let before_fault = Period { start: self.period.start, end: onset };
         let harm_before_fault = original.amount(harm, before_fault);
@@ -129,7 +129,7 @@ impl FailureWindow {
 
     /// Narrows the time window to the requests that were actually harmed in the `original` run. A
     /// finding about a success rate over an interval gives only rough bounds.
-    pub fn narrow_to_harmed(&mut self, original: &HarmLog, end: Instant) {
+    pub(crate) fn narrow_to_harmed(&mut self, original: &HarmLog, end: Instant) {
         let Some(mut harm) = self.request_harm() else { return };
         // If none of the failed requests was rejected, rejections in a rerun are another failure.
         let count = |harm| original.amount(harm, self.period);
@@ -142,12 +142,12 @@ impl FailureWindow {
     }
 
     /// Returns whether the finding is an internal error, which harms no client.
-    pub const fn is_internal_error(&self) -> bool {
+    pub(crate) const fn is_internal_error(&self) -> bool {
         self.harm.is_none()
     }
 
     /// Returns the kind of harm if it is counted in requests, as opposed to being one violation.
-    pub fn request_harm(&self) -> Option<Harm> {
+    pub(crate) fn request_harm(&self) -> Option<Harm> {
         self.harm.filter(|harm| harm.is_per_request())
     }
 }

@@ -27,12 +27,12 @@ pub(super) struct Amounts {
 
 impl Amounts {
     /// Returns how much smaller the effect is in the rerun.
-    pub const fn reduction(self) -> u64 {
+    pub(crate) const fn reduction(self) -> u64 {
         self.run.saturating_sub(self.rerun)
     }
 
     /// Returns whether the reduction is larger than the difference that two runs show by chance.
-    pub const fn has_dropped(self) -> bool {
+    pub(crate) const fn has_dropped(self) -> bool {
         let reduction = self.reduction();
         let is_eliminated = reduction > 0 && self.rerun == 0;
         // A count of n varies by about √n by chance. Accept a reduction of over 30% that is also at
@@ -45,7 +45,7 @@ impl Amounts {
 
     /// Returns whether the effect has dropped, and at most half of the drop is due to requests that
     /// suffer worse harm instead.
-    pub const fn is_better(self) -> bool {
+    pub(crate) const fn is_better(self) -> bool {
         self.has_dropped() && self.worse * 2 <= self.reduction()
     }
 }

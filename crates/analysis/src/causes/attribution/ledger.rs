@@ -69,7 +69,7 @@ pub(super) struct Ledger {
 }
 
 impl Ledger {
-    pub fn new(session: &Session) -> Ledger {
+    pub(crate) fn new(session: &Session) -> Ledger {
         let scenario = session.scenario();
         Ledger {
             // If a service graph has no SLO, use the scenario's latency bound, as the chart does.
@@ -83,7 +83,7 @@ impl Ledger {
         }
     }
 
-    pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
+    pub(crate) fn observe(&mut self, record: &Record, signals: &[Signal]) {
         for signal in signals {
             self.observe_signal(signal);
         }
@@ -165,7 +165,7 @@ impl Ledger {
     }
 
     /// Lists the requests that had been harmed by `now`, once for each kind of harm.
-    pub fn harmed_requests(&self, now: Instant) -> impl Iterator<Item = HarmedRequest> {
+    pub(crate) fn harmed_requests(&self, now: Instant) -> impl Iterator<Item = HarmedRequest> {
         let is_overdue = move |began: Instant| self.contract.is_late(now.since(began));
         let finished = self.finished.iter().filter_map(move |request| {
             let could_be_late = matches!(request.harm, RequestHarm::Failed | RequestHarm::Slow);
@@ -184,7 +184,11 @@ impl Ledger {
     }
 
     /// Lists the start times of the requests that had suffered `harm` by `now`.
-    pub fn start_times(&self, harm: RequestHarm, now: Instant) -> impl Iterator<Item = Instant> {
+    pub(crate) fn start_times(
+        &self,
+        harm: RequestHarm,
+        now: Instant,
+    ) -> impl Iterator<Item = Instant> {
         self.harmed_requests(now)
             .filter(move |request| request.harm == harm)
             .map(|request| request.began)
@@ -193,7 +197,7 @@ impl Ledger {
     /// Returns the number of requests with `harm` that the chart of this run shows at `now`. The
     /// chart counts overdue requests as slow, unless a request has failed since the oldest of them
     /// became overdue.
-    pub fn displayed_count(&self, harm: RequestHarm, now: Instant) -> u64 {
+    pub(crate) fn displayed_count(&self, harm: RequestHarm, now: Instant) -> u64 {
         let mut count = self.start_times(harm, now).count();
         if harm == RequestHarm::Slow && !self.has_failure_while_waiting(now) {
             count += self.start_times(RequestHarm::Waiting, now).count();
@@ -214,7 +218,11 @@ impl Ledger {
     }
 
     /// Lists the periods until `now` in which `property` was violated.
-    pub fn periods(&self, property: &'static str, now: Instant) -> impl Iterator<Item = Bar> {
+    pub(crate) fn periods(
+        &self,
+        property: &'static str,
+        now: Instant,
+    ) -> impl Iterator<Item = Bar> {
         let raised =
             self.violations.iter().filter(move |violation| violation.property == property).map(
                 move |violation| Bar { start: violation.start, end: violation.end.unwrap_or(now) },

@@ -80,7 +80,7 @@ pub enum Blame {
 }
 
 impl Blame {
-    pub fn shares(&self) -> &[Share] {
+    pub(crate) fn shares(&self) -> &[Share] {
         match self {
             Blame::Caused(shares) => shares,
             Blame::Worsened(share) => std::slice::from_ref(share),
@@ -175,7 +175,11 @@ impl Attribution {
     }
 
     /// Returns the blame of one fault, in the run that has the given inputs.
-    pub fn of_fault(session: &Session, inputs: &[TimedInput], fault: FaultId) -> Option<Blame> {
+    pub(crate) fn of_fault(
+        session: &Session,
+        inputs: &[TimedInput],
+        fault: FaultId,
+    ) -> Option<Blame> {
         let run = Assessment::of(session);
         let tested = run.faults.iter().filter(|assessed| assessed.fault.id == fault);
         let question = Question::about(&run, tested)?;

@@ -66,12 +66,12 @@ pub(super) struct Question {
 
 impl Question {
     /// Returns `None` if nothing has failed, or no fault has acted.
-    pub fn of(run: &Assessment<'_>) -> Option<Question> {
+    pub(crate) fn of(run: &Assessment<'_>) -> Option<Question> {
         Question::about(run, run.faults.iter().rev())
     }
 
     /// Asks only about `faults`.
-    pub fn about<'a>(
+    pub(crate) fn about<'a>(
         run: &Assessment<'_>,
         faults: impl Iterator<Item = &'a AssessedFault>,
     ) -> Option<Question> {
@@ -113,13 +113,13 @@ impl Question {
     }
 
     /// Lists the periods between the changes.
-    pub fn periods(&self) -> impl Iterator<Item = Bar> {
+    pub(crate) fn periods(&self) -> impl Iterator<Item = Bar> {
         let ends = self.changes[1..].iter().copied().chain([self.now]);
         self.changes.iter().zip(ends).map(|(start, end)| Bar { start: *start, end })
     }
 
     /// Returns whether `omitted` holds all faults, or just one of the tested faults.
-    pub fn needs_rerun_without(&self, omitted: &BTreeSet<FaultId>) -> bool {
+    pub(crate) fn needs_rerun_without(&self, omitted: &BTreeSet<FaultId>) -> bool {
         let is_one_tested_fault =
             omitted.len() == 1 && self.faults.iter().any(|fault| omitted.contains(&fault.id));
         is_one_tested_fault || *omitted == self.all_faults

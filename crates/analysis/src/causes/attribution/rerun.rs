@@ -26,17 +26,17 @@ pub(super) struct Variation {
 }
 
 impl Variation {
-    pub fn without(omitted: impl Into<BTreeSet<FaultId>>) -> Variation {
+    pub(crate) fn without(omitted: impl Into<BTreeSet<FaultId>>) -> Variation {
         Variation { omitted: omitted.into(), ..Variation::default() }
     }
 
-    pub fn is_unchanged(&self) -> bool {
+    pub(crate) fn is_unchanged(&self) -> bool {
         *self == Variation::default()
     }
 
     /// Returns whether the faults have to target the nodes that they hit in the run. A reseeded
     /// rerun resolves targets again, and the unchanged rerun is the one that finds those nodes.
-    pub fn keeps_targets(&self) -> bool {
+    pub(crate) fn keeps_targets(&self) -> bool {
         let is_reseeded = self.seed.is_some();
         let omits_faults = !self.omitted.is_empty();
         omits_faults && !is_reseeded
@@ -85,7 +85,11 @@ pub(super) fn first_difference(one: &[TimedInput], other: &[TimedInput]) -> Opti
 }
 
 impl Rerun {
-    pub fn new(session: &Session, run_inputs: &[TimedInput], variation: &Variation) -> Rerun {
+    pub(crate) fn new(
+        session: &Session,
+        run_inputs: &[TimedInput],
+        variation: &Variation,
+    ) -> Rerun {
         let inputs = variation.inputs(run_inputs);
         let trial = session.trial(inputs.clone(), TraceLevel::Milestones);
         let mut run = IncrementalRun::new(trial, Instant(u64::MAX));
@@ -95,7 +99,7 @@ impl Rerun {
 
     /// Adopts the run's current inputs. Returns `false` if the rerun has to start again, because it
     /// has already passed a changed input that matters at `now`.
-    pub fn update_inputs(
+    pub(crate) fn update_inputs(
         &mut self,
         run_inputs: &[TimedInput],
         variation: &Variation,
@@ -114,12 +118,12 @@ impl Rerun {
         true
     }
 
-    pub fn has_reached(&self, now: Instant) -> bool {
+    pub(crate) fn has_reached(&self, now: Instant) -> bool {
         self.reached.is_some_and(|reached| reached >= now)
     }
 
     /// Simulates about `events_max` more events, but not beyond `now`.
-    pub fn advance(&mut self, now: Instant, events_max: u64) {
+    pub(crate) fn advance(&mut self, now: Instant, events_max: u64) {
         let mut budget = events_max;
         while budget > 0 && !self.has_reached(now) {
             // Pause whenever it is time to check for a stall that leaves no trace record.

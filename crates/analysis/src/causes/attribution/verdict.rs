@@ -43,7 +43,7 @@ pub(super) struct Evaluator<'a> {
 
 impl Evaluator<'_> {
     /// Returns the blame of each tested fault.
-    pub fn blames(&self) -> Result<Blames, Variation> {
+    pub(crate) fn blames(&self) -> Result<Blames, Variation> {
         let measures_all_failures = self.measures_all_failures()?;
         let overdetermined = self.overdetermined_periods()?;
 

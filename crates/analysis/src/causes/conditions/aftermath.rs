@@ -19,7 +19,7 @@ const REQUESTS_MIN: usize = 5;
 
 /// The part of an outage that follows the end of its fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Aftermath {
+pub(crate) struct Aftermath {
     pub fault: FaultId,
     /// When the fault ended.
     pub ended: Instant,
@@ -31,7 +31,7 @@ pub struct Aftermath {
 
 /// A fault, and when it ended.
 #[derive(Clone, Copy)]
-pub struct FaultEnd {
+pub(crate) struct FaultEnd {
     pub fault: FaultId,
     pub at: Instant,
 }
@@ -42,7 +42,7 @@ impl Aftermath {
     /// `fault` is the last of the blamed faults to end. `next_fault` is when another fault begins
     /// after that, to which any later harm may be due. `background` is how many requests are harmed
     /// even without a fault.
-    pub fn of(
+    pub(crate) fn of(
         FaultEnd { fault, at: ended }: FaultEnd,
         harmed: &[HarmedRequest],
         background: usize,
@@ -76,7 +76,7 @@ impl Aftermath {
     ///
     /// A stall has no count of requests to rule out chance, so it must outlast the fault by twice
     /// the usual recovery time.
-    pub fn of_stall(
+    pub(crate) fn of_stall(
         FaultEnd { fault, at: ended }: FaultEnd,
         until: Option<Instant>,
         next_fault: Option<Instant>,

@@ -23,27 +23,27 @@ use super::rules::membership_change_errors::Configurations;
 
 /// A primitive, and the fault that applied it.
 #[derive(Debug)]
-pub struct Applied {
+pub(crate) struct Applied {
     pub fault: FaultId,
     pub primitive: Arc<FaultPrimitive>,
 }
 
 /// A node's role, and the epoch (term, ballot or view) in which it took that role.
 #[derive(Clone, Copy, Debug)]
-pub struct Tenure {
+pub(crate) struct Tenure {
     pub node: Address,
     pub role: Role,
     pub epoch: u64,
 }
 
 /// The nodes that may vote, and how many of them make a quorum.
-pub struct Electorate {
+pub(crate) struct Electorate {
     pub voters: Vec<Address>,
     pub needed: usize,
 }
 
 #[derive(Debug)]
-pub struct Cluster {
+pub(crate) struct Cluster {
     pub nodes: Vec<Address>,
     pub protocol: Characteristics,
     pub configurations: Configurations,
@@ -79,7 +79,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    pub fn new(scenario: &Scenario, is_custom: bool) -> Cluster {
+    pub(crate) fn new(scenario: &Scenario, is_custom: bool) -> Cluster {
         Cluster {
             nodes: (1..=scenario.nodes).map(Address::Node).collect(),
             protocol: scenario.characteristics(is_custom),
@@ -100,7 +100,7 @@ impl Cluster {
     }
 
     /// Updates the state from the next trace record, and sets `has_changed`.
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         self.has_changed = self.configurations.observe(record);
         self.activate_faults(record);
         match (&record.what, record.who) {
@@ -274,61 +274,67 @@ impl Cluster {
             && self.primitives().any(|applied| drops_all(&applied.primitive, sender, receiver))
     }
 
-    pub fn are_linked(&self, one: Address, other: Address) -> bool {
+    pub(crate) fn are_linked(&self, one: Address, other: Address) -> bool {
         !self.is_link_down(one, other) && !self.is_link_down(other, one)
     }
 
     /// Returns the most severe impairment of `node`, if it has any.
-    pub fn impairment(&self, node: Address) -> Option<Impairment> {
+    pub(crate) fn impairment(&self, node: Address) -> Option<Impairment> {
         self.worst_impairments.get(&node).copied()
     }
 
     /// Lists the impaired nodes among `nodes`, each with its worst impairment, most severe first.
-    pub fn impaired(&self, nodes: impl Iterator<Item = Address>) -> Vec<(Impairment, Address)> {
+    pub(crate) fn impaired(
+        &self,
+        nodes: impl Iterator<Item = Address>,
+    ) -> Vec<(Impairment, Address)> {
         let sorted: BTreeSet<_> =
             nodes.filter_map(|node| Some((self.impairment(node)?, node))).collect();
         Vec::from_iter(sorted)
     }
 
     /// Like `impaired`, but lists only the nodes that are stopped or partitioned.
-    pub fn unavailable(&self, nodes: impl Iterator<Item = Address>) -> Vec<(Impairment, Address)> {
+    pub(crate) fn unavailable(
+        &self,
+        nodes: impl Iterator<Item = Address>,
+    ) -> Vec<(Impairment, Address)> {
         self.impaired(nodes.filter(|node| self.is_unavailable(*node)))
     }
 
     /// Returns whether `node` is stopped or partitioned.
-    pub fn is_unavailable(&self, node: Address) -> bool {
+    pub(crate) fn is_unavailable(&self, node: Address) -> bool {
         self.impairment(node).is_some_and(Impairment::is_unavailable)
     }
 
-    pub fn is_stopped(&self, node: Address) -> bool {
+    pub(crate) fn is_stopped(&self, node: Address) -> bool {
         self.impairment(node).is_some_and(Impairment::is_stopped)
     }
 
-    pub fn tenure(&self, node: Address) -> Option<Tenure> {
+    pub(crate) fn tenure(&self, node: Address) -> Option<Tenure> {
         self.tenures.get(&node).copied()
     }
 
-    pub fn role(&self, node: Address) -> Option<Role> {
+    pub(crate) fn role(&self, node: Address) -> Option<Role> {
         self.tenure(node).map(|tenure| tenure.role)
     }
 
     /// Returns whether `node` is the latest leader.
-    pub fn is_leader(&self, node: Address) -> bool {
+    pub(crate) fn is_leader(&self, node: Address) -> bool {
         self.leader.is_some_and(|leader| leader.node == node)
     }
 
     /// Iterates over the active primitives.
-    pub fn primitives(&self) -> impl Iterator<Item = &Applied> {
+    pub(crate) fn primitives(&self) -> impl Iterator<Item = &Applied> {
         self.active_primitives.values()
     }
 
     /// Returns the fault primitive that trace record `record` applied, if it is still active.
-    pub fn primitive(&self, record: EventId) -> Option<&FaultPrimitive> {
+    pub(crate) fn primitive(&self, record: EventId) -> Option<&FaultPrimitive> {
         self.active_primitives.get(&record).map(|applied| applied.primitive.as_ref())
     }
 
     /// Returns the first active fault that `record` cites as a cause.
-    pub fn fault_cited_by(&self, record: &Record) -> Option<FaultId> {
+    pub(crate) fn fault_cited_by(&self, record: &Record) -> Option<FaultId> {
         let applied =
             record.because.iter().find_map(|cause| self.active_primitives.get(&cause.id()))?;
         Some(applied.fault)
@@ -336,7 +342,7 @@ impl Cluster {
 
     /// Returns the fault that causes the most severe impairment of `node`. Returns `None` if that
     /// impairment is a crash, a pause or a partition.
-    pub fn worst_fault_at(&self, node: Address) -> Option<FaultId> {
+    pub(crate) fn worst_fault_at(&self, node: Address) -> Option<FaultId> {
         let impairment = self.impairment(node)?;
         let cause = self.primitives().find(|Applied { primitive, .. }| {
             impairment_of(primitive) == Some(impairment) && impaired_by(primitive).contains(&node)
@@ -344,7 +350,7 @@ impl Cluster {
         Some(cause.fault)
     }
 
-    pub fn byzantine_nodes(&self) -> BTreeSet<Address> {
+    pub(crate) fn byzantine_nodes(&self) -> BTreeSet<Address> {
         let mut nodes = BTreeSet::new();
         for applied in self.primitives() {
             if let FaultPrimitive::Lie { node: byzantine, .. } = applied.primitive.as_ref() {
@@ -356,7 +362,7 @@ impl Cluster {
 
     /// Returns the voters and the quorum size in the configuration that `node` uses, or `None` if
     /// the protocol has no quorums.
-    pub fn electorate(&self, node: Address) -> Option<Electorate> {
+    pub(crate) fn electorate(&self, node: Address) -> Option<Electorate> {
         let (fixed_voters, fixed_size) = self.protocol.quorum.as_ref()?;
         Some(match self.configurations.used_by(node) {
             Some(members) => Electorate {
@@ -368,7 +374,7 @@ impl Cluster {
     }
 
     /// Lists the running voters with which `node` can exchange messages, including itself.
-    pub fn reachable_voters(&self, node: Address, voters: &[Address]) -> Vec<Address> {
+    pub(crate) fn reachable_voters(&self, node: Address, voters: &[Address]) -> Vec<Address> {
         if self.is_stopped(node) {
             return Vec::new();
         }
@@ -378,7 +384,7 @@ impl Cluster {
 
     /// Returns whether `node` can exchange messages with a quorum. Always true if the protocol has
     /// no quorums.
-    pub fn has_quorum(&self, node: Address) -> bool {
+    pub(crate) fn has_quorum(&self, node: Address) -> bool {
         let Some(Electorate { voters, needed }) = self.electorate(node) else { return true };
         self.reachable_voters(node, &voters).len() >= needed
     }

@@ -212,7 +212,7 @@ pub enum Bottleneck {
 
 /// The class of failure (safety, liveness or both) that an abnormal condition can explain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ExplainedFailures {
+pub(crate) enum ExplainedFailures {
     Safety,
     /// The condition can explain slow requests, failed requests and stalls.
     Liveness,
@@ -221,7 +221,7 @@ pub enum ExplainedFailures {
 
 /// The priority with which a contributing condition is listed in an explanation, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Importance {
+pub(crate) enum Importance {
     /// The condition can be the step at which the system stopped tolerating the fault.
     Deciding,
     /// The condition names a protocol rule or a broken assumption behind the failure.
@@ -233,12 +233,12 @@ pub enum Importance {
 }
 
 impl Importance {
-    pub const fn is_deciding_or_key(self) -> bool {
+    pub(crate) const fn is_deciding_or_key(self) -> bool {
         matches!(self, Importance::Deciding | Importance::Key)
     }
 
     /// Returns the less important of `self` and `limit`.
-    pub fn demoted_to(self, limit: Importance) -> Importance {
+    pub(crate) fn demoted_to(self, limit: Importance) -> Importance {
         // The most important variant is the smallest.
         self.max(limit)
     }
@@ -247,8 +247,8 @@ impl Importance {
 /// Which failures a kind of condition can explain, and how prominently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Relevance {
-    pub explains: ExplainedFailures,
-    pub importance: Importance,
+    pub(crate) explains: ExplainedFailures,
+    pub(crate) importance: Importance,
 }
 
 pub(super) const fn safety(importance: Importance) -> Relevance {
@@ -264,13 +264,13 @@ pub(super) const fn both(importance: Importance) -> Relevance {
 }
 
 /// The IDs of the conditions that have a standard fix.
-pub const POOL_WAIT: &str = "pool wait";
-pub const IN_ROTATION: &str = "in rotation";
+pub(crate) const POOL_WAIT: &str = "pool wait";
+pub(crate) const IN_ROTATION: &str = "in rotation";
 
 impl ConditionKind {
     /// Returns the minimum number of occurrences for this kind of condition to appear in an
     /// explanation.
-    pub const fn occurrences_min(&self) -> u64 {
+    pub(crate) const fn occurrences_min(&self) -> u64 {
         match self {
             Self::Queueing
             | Self::PoolWait { .. }
@@ -283,12 +283,12 @@ impl ConditionKind {
     }
 
     /// Returns whether the condition is a read of a value that no client wrote.
-    pub const fn is_invented_read(&self) -> bool {
+    pub(crate) const fn is_invented_read(&self) -> bool {
         matches!(self, Self::BadRead { value: Some(_), write: None, .. })
     }
 
     /// Returns whether the condition mostly repeats what the fault or an outage already says.
-    pub fn is_obvious(&self) -> bool {
+    pub(crate) fn is_obvious(&self) -> bool {
         matches!(
             self,
             Self::Dropped(_)
@@ -299,7 +299,7 @@ impl ConditionKind {
     }
 
     /// Returns whether a fault does this to each of its targets, whatever they are doing.
-    pub const fn is_direct_effect(&self) -> bool {
+    pub(crate) const fn is_direct_effect(&self) -> bool {
         matches!(
             self,
             Self::Dropped(DropReason::Fault(_))
@@ -313,13 +313,13 @@ impl ConditionKind {
 
     /// Returns whether the condition often follows a crash or partition, but seldom delays more
     /// than a few requests.
-    pub fn is_common_side_effect(&self) -> bool {
+    pub(crate) fn is_common_side_effect(&self) -> bool {
         matches!(self, Self::DiskLoss | Self::Reported("in doubt", _))
     }
 
     /// Returns whether each occurrence affects one message, or one order of a Byzantine general,
     /// and not the whole node. That message may belong to any request.
-    pub const fn affects_single_messages(&self) -> bool {
+    pub(crate) const fn affects_single_messages(&self) -> bool {
         use DecisionKind as D;
         matches!(
             self,
@@ -333,7 +333,7 @@ impl ConditionKind {
 
     /// Returns whether one sentence can cover this kind of event at several nodes. Other sentences
     /// name one node and one peer.
-    pub const fn merges_nodes(&self) -> bool {
+    pub(crate) const fn merges_nodes(&self) -> bool {
         if self.is_about_involved_request() {
             return false;
         }
@@ -352,7 +352,7 @@ impl ConditionKind {
 
     /// Returns whether the condition concerns one specific request involved in the failure. Such
     /// conditions are not compared with a rerun, in which different requests would be involved.
-    pub const fn is_about_involved_request(&self) -> bool {
+    pub(crate) const fn is_about_involved_request(&self) -> bool {
         matches!(
             self,
             Self::Decided { concerns_failure: true, .. }

@@ -36,42 +36,42 @@ pub struct Fact {
 }
 
 impl Fact {
-    pub const fn of_cluster(kind: ConditionKind) -> Fact {
+    pub(crate) const fn of_cluster(kind: ConditionKind) -> Fact {
         Fact { kind, node: None, peer: None, label: "", fault: None }
     }
 
-    pub const fn at_node(node: Address, kind: ConditionKind) -> Fact {
+    pub(crate) const fn at_node(node: Address, kind: ConditionKind) -> Fact {
         Fact { kind, node: Some(node), peer: None, label: "", fault: None }
     }
 
-    pub const fn between(node: Address, peer: Address, kind: ConditionKind) -> Fact {
+    pub(crate) const fn between(node: Address, peer: Address, kind: ConditionKind) -> Fact {
         Fact { kind, node: Some(node), peer: Some(peer), label: "", fault: None }
     }
 
-    pub fn caused_by(self, fault: Option<FaultId>) -> Fact {
+    pub(crate) fn caused_by(self, fault: Option<FaultId>) -> Fact {
         Fact { fault, ..self }
     }
 
-    pub fn labelled(self, label: &'static str) -> Fact {
+    pub(crate) fn labelled(self, label: &'static str) -> Fact {
         Fact { label, ..self }
     }
 
     /// Returns whether this is `HeartbeatsArrive` in a cluster without a leader, where heartbeats
     /// only feed a failure detector. Only those are labelled with their message type.
-    pub const fn is_leaderless_heartbeat(&self) -> bool {
+    pub(crate) const fn is_leaderless_heartbeat(&self) -> bool {
         matches!(self.kind, ConditionKind::HeartbeatsArrive { .. }) && !self.label.is_empty()
     }
 }
 
 /// A reference to a trace record that supports a condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Citation {
+pub(crate) struct Citation {
     pub at: Instant,
     pub event: EventId,
 }
 
 impl Citation {
-    pub const fn of(record: &Record) -> Citation {
+    pub(crate) const fn of(record: &Record) -> Citation {
         Citation { at: record.at, event: record.id }
     }
 }
@@ -79,23 +79,23 @@ impl Citation {
 /// A fact that holds at every moment from one record to another.
 #[derive(Clone, Debug)]
 pub struct State {
-    pub from: Citation,
+    pub(crate) from: Citation,
     /// `None` if the state still holds.
-    pub to: Option<Citation>,
+    pub(crate) to: Option<Citation>,
     /// The oracle's finding, if the state is an error that an oracle reported.
-    pub finding: Option<Box<Finding>>,
+    pub(crate) finding: Option<Box<Finding>>,
 }
 
 impl State {
     /// Returns when the state held. If it has not ended, the period lasts until `default_end`.
-    pub fn period(&self, default_end: Instant) -> Period {
+    pub(crate) fn period(&self, default_end: Instant) -> Period {
         Period { start: self.from.at, end: self.to.map_or(default_end, |to| to.at) }
     }
 }
 
 /// One event of a series.
 #[derive(Clone, Copy, Debug)]
-pub struct Occurrence {
+pub(crate) struct Occurrence {
     pub record: Citation,
     /// A number whose meaning depends on the kind of condition: a measurement such as a delay in
     /// microseconds, the `request_key` of a decision, or 0 if there is none.
@@ -104,14 +104,14 @@ pub struct Occurrence {
 
 impl Occurrence {
     /// Returns whether the event was logged with `ConditionLog::add_event_about_failure`.
-    pub const fn is_about_failure(&self) -> bool {
+    pub(crate) const fn is_about_failure(&self) -> bool {
         self.detail == ABOUT_FAILURE
     }
 }
 
 /// A fact that is true of each of some events, and says nothing about the time between them.
 #[derive(Clone, Debug)]
-pub struct Series {
+pub(crate) struct Series {
     /// When the first event began. A delay, for example, begins before the record that ends it.
     pub began: Instant,
     /// The events, oldest first. Never empty.
@@ -119,27 +119,27 @@ pub struct Series {
 }
 
 impl Series {
-    pub fn last(&self) -> Citation {
+    pub(crate) fn last(&self) -> Citation {
         self.events[self.events.len() - 1].record
     }
 }
 
 /// When a fact was true, and the records that show it.
 #[derive(Clone, Debug)]
-pub enum Support {
+pub(crate) enum Support {
     State(State),
     Series(Series),
 }
 
 /// One entry of the log.
 #[derive(Clone, Debug)]
-pub struct Condition {
+pub(crate) struct Condition {
     pub fact: Fact,
     pub support: Support,
 }
 
 impl Condition {
-    pub const fn state(&self) -> Option<&State> {
+    pub(crate) const fn state(&self) -> Option<&State> {
         match &self.support {
             Support::State(state) => Some(state),
             Support::Series(_) => None,
@@ -147,26 +147,26 @@ impl Condition {
     }
 
     /// Returns the events of a series. A state has none.
-    pub fn events(&self) -> &[Occurrence] {
+    pub(crate) fn events(&self) -> &[Occurrence] {
         match &self.support {
             Support::State(_) => &[],
             Support::Series(series) => &series.events,
         }
     }
 
-    pub fn finding(&self) -> Option<&Finding> {
+    pub(crate) fn finding(&self) -> Option<&Finding> {
         self.state()?.finding.as_deref()
     }
 
     /// Returns the record at which the condition was first observed.
-    pub fn first(&self) -> Citation {
+    pub(crate) fn first(&self) -> Citation {
         match &self.support {
             Support::State(state) => state.from,
             Support::Series(series) => series.events[0].record,
         }
     }
 
-    pub const fn began(&self) -> Instant {
+    pub(crate) const fn began(&self) -> Instant {
         match &self.support {
             Support::State(state) => state.from.at,
             Support::Series(series) => series.began,
@@ -176,7 +176,7 @@ impl Condition {
     /// Measures how much of this condition falls between `begin` and `end`: for a state its
     /// duration in microseconds, and for a series `EVENT_EXTENT` for each event. Returns 0 only if
     /// the condition lies entirely outside that period.
-    pub fn extent(&self, Period { start: begin, end }: Period) -> u64 {
+    pub(crate) fn extent(&self, Period { start: begin, end }: Period) -> u64 {
         let Period { start: from, end: to } = match &self.support {
             Support::State(state) => state.period(end),
             Support::Series(series) => Period { start: series.began, end: series.last().at },
@@ -203,7 +203,7 @@ impl Condition {
 /// state with `open` and `close` if it sees the start and the end, or with `set_open_states` if it
 /// recomputes everything that currently holds.
 #[derive(Debug, Default)]
-pub struct ConditionLog {
+pub(crate) struct ConditionLog {
     pub conditions: Vec<Condition>,
     /// When each in-doubt participant of a transaction learned its outcome, or `None` if it has not
     /// yet. Keyed by the participant and the transaction's `request_key`.
@@ -213,7 +213,7 @@ pub struct ConditionLog {
 }
 
 /// The states that one detection rule has logged and not yet ended, each with its index in the log.
-pub type OpenStates = BTreeMap<Fact, usize>;
+pub(crate) type OpenStates = BTreeMap<Fact, usize>;
 
 impl ConditionLog {
     /// Returns the index of the new entry, or `None` if the log is full.
@@ -227,7 +227,7 @@ impl ConditionLog {
     }
 
     /// Logs a state that begins at `record`. Returns its index, or `None` if the log is full.
-    pub fn open(
+    pub(crate) fn open(
         &mut self,
         fact: Fact,
         record: &Record,
@@ -238,7 +238,7 @@ impl ConditionLog {
     }
 
     /// Ends the state that `open` logged at `index`.
-    pub fn close(&mut self, index: usize, record: &Record) {
+    pub(crate) fn close(&mut self, index: usize, record: &Record) {
         if let Support::State(state) = &mut self.conditions[index].support {
             state.to = Some(Citation::of(record));
         }
@@ -246,7 +246,12 @@ impl ConditionLog {
 
     /// Replaces `open`, the states that a detection rule considers ongoing, with `facts`. Logs the
     /// start of each new state and the end of each state that is no longer in `facts`.
-    pub fn set_open_states(&mut self, open: &mut OpenStates, facts: Vec<Fact>, record: &Record) {
+    pub(crate) fn set_open_states(
+        &mut self,
+        open: &mut OpenStates,
+        facts: Vec<Fact>,
+        record: &Record,
+    ) {
         for (_, index) in open.extract_if(.., |fact, _| !facts.contains(fact)) {
             self.close(index, record);
         }
@@ -261,30 +266,30 @@ impl ConditionLog {
     }
 
     /// Changes the kind of the latest series of `fact`, when later records qualify what it showed.
-    pub fn amend(&mut self, fact: &Fact, kind: ConditionKind) {
+    pub(crate) fn amend(&mut self, fact: &Fact, kind: ConditionKind) {
         if let Some(index) = self.latest.remove(fact) {
             self.conditions[index].fact.kind = kind;
         }
     }
 
     /// Changes the kind of the state at `index`, when its end qualifies what it showed.
-    pub fn amend_state(&mut self, index: usize, kind: ConditionKind) {
+    pub(crate) fn amend_state(&mut self, index: usize, kind: ConditionKind) {
         self.conditions[index].fact.kind = kind;
     }
 
     /// Logs one event, in the same series as its recent occurrences.
-    pub fn add_event(&mut self, fact: Fact, record: &Record) {
+    pub(crate) fn add_event(&mut self, fact: Fact, record: &Record) {
         self.add_sample(fact, record, record.at, 0);
     }
 
     /// Like `add_event`, for a message that carries a request or a value of the failure that is
     /// being explained.
-    pub fn add_event_about_failure(&mut self, fact: Fact, record: &Record) {
+    pub(crate) fn add_event_about_failure(&mut self, fact: Fact, record: &Record) {
         self.add_sample(fact, record, record.at, ABOUT_FAILURE);
     }
 
     /// Logs one event that began at `began` and has a measurement, such as a delay.
-    pub fn add_sample(&mut self, fact: Fact, record: &Record, began: Instant, detail: u64) {
+    pub(crate) fn add_sample(&mut self, fact: Fact, record: &Record, began: Instant, detail: u64) {
         let event = Occurrence { record: Citation::of(record), detail };
         if let Some(index) = self.latest.get(&fact)
             && let Support::Series(series) = &mut self.conditions[*index].support
@@ -303,6 +308,6 @@ impl ConditionLog {
 }
 
 /// Packs a request's client and serial number into one integer, which fits `Occurrence::detail`.
-pub const fn request_key((client, serial): Request) -> u64 {
+pub(crate) const fn request_key((client, serial): Request) -> u64 {
     CallId { client, serial, attempt: 0 }.key()
 }

@@ -25,7 +25,7 @@ const CLEARED_WHEN_OVER: [&str; 4] = ["no leader", "two leaders", "stale leader"
 
 /// A class of trace records that is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Counted {
+pub(crate) enum Counted {
     /// Messages that a fault drops.
     DroppedBy(FaultId),
     /// Like `DroppedBy`, for a fault that also drops probes, which are not counted.
@@ -40,7 +40,7 @@ pub enum Counted {
 
 /// How a step ends: `Until` for a state, and `Total` for a recurring event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
+pub(crate) enum Ending {
     /// The time at which the step's state stopped holding.
     Until(Instant),
     /// The number of such records in the run, and the time of the last.
@@ -48,7 +48,7 @@ pub enum Ending {
 }
 
 impl Ending {
-    pub const fn at(self) -> Instant {
+    pub(crate) const fn at(self) -> Instant {
         let (Ending::Until(at) | Ending::Total(.., at)) = self;
         at
     }
@@ -62,7 +62,7 @@ struct Tally {
 
 /// Counts dropped messages and decisions over a whole run.
 #[derive(Debug)]
-pub struct Totals {
+pub(crate) struct Totals {
     monitoring: Monitoring,
     tallies: BTreeMap<Counted, Tally>,
     /// The faults that have dropped a probe or its response.
@@ -70,7 +70,7 @@ pub struct Totals {
 }
 
 impl Totals {
-    pub fn new(scenario: &Scenario) -> Totals {
+    pub(crate) fn new(scenario: &Scenario) -> Totals {
         Totals {
             monitoring: Monitoring::new(scenario),
             tallies: BTreeMap::new(),
@@ -78,7 +78,7 @@ impl Totals {
         }
     }
 
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         if let Some((node, decision)) = record.decision() {
             self.count(Counted::Decisions(node, decision.kind), record.at);
         }
@@ -118,7 +118,7 @@ impl Totals {
 
 impl ConditionDetector {
     /// Returns how a step ends, if that is known.
-    pub fn ending(&self, step: &Step<'_>) -> Option<Ending> {
+    pub(crate) fn ending(&self, step: &Step<'_>) -> Option<Ending> {
         use ConditionKind as K;
         let main = step.main();
         match main.fact.kind {

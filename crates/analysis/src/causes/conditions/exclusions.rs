@@ -29,12 +29,12 @@ pub(super) struct Exclusions<'a> {
 }
 
 impl<'a> Exclusions<'a> {
-    pub fn new(failure: &'a Failure<'a>, log: &'a ConditionLog) -> Exclusions<'a> {
+    pub(crate) fn new(failure: &'a Failure<'a>, log: &'a ConditionLog) -> Exclusions<'a> {
         let harmed_keys = failure.harmed.iter().map(|harmed| request_key(harmed.request)).collect();
         Exclusions { failure, log, harmed_keys }
     }
 
-    pub fn is_ruled_out(&self, condition: &Condition) -> bool {
+    pub(crate) fn is_ruled_out(&self, condition: &Condition) -> bool {
         let fact = &condition.fact;
         self.explains_other_class(fact)
             || self.is_outside_lead_up(condition)

@@ -33,7 +33,7 @@ const SIGN_RADIUS: Span = Span::millis(500);
 
 /// A request that a failure consists of.
 #[derive(Clone, Debug)]
-pub struct HarmedRequest {
+pub(crate) struct HarmedRequest {
     pub request: Request,
     /// When the request began and ended.
     pub period: Period,
@@ -156,7 +156,7 @@ pub(super) struct Exposure<'a> {
 impl Exposure<'_> {
     /// Returns the percentage of the harmed requests that some conditions of one kind held up, or
     /// `None` if that is not known.
-    pub fn percent(&self, conditions: &[&Condition]) -> Option<usize> {
+    pub(crate) fn percent(&self, conditions: &[&Condition]) -> Option<usize> {
         // The conditions can concern different kinds of message, and so differ in reach.
         let mut reaches = conditions.iter().map(|condition| reach(condition, self.is_partial));
         match reaches.find(|reach| *reach != Reach::Unknown)? {

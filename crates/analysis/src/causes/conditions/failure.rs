@@ -12,7 +12,7 @@ use super::exposure::HarmedRequest;
 
 /// What a failure consists of.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum FailureKind {
+pub(crate) enum FailureKind {
     /// Anything that is neither of the others, such as a stale read, an update that was never
     /// delivered, an internal error or a pending request.
     Violation,
@@ -24,13 +24,13 @@ pub enum FailureKind {
 
 /// The faults that caused a failure, and the nodes that they affected.
 #[derive(Clone, Copy)]
-pub struct BlamedFaults<'a> {
+pub(crate) struct BlamedFaults<'a> {
     pub faults: &'a BTreeSet<FaultId>,
     pub targets: &'a BTreeSet<Address>,
 }
 
 /// The failure to explain.
-pub struct Failure<'a> {
+pub(crate) struct Failure<'a> {
     pub kind: FailureKind,
     /// Whether this is a safety or a liveness failure. `Both` for an internal error, which any
     /// condition can explain.

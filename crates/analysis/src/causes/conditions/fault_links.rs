@@ -182,7 +182,7 @@ const fn is_within_node(kind: &ConditionKind) -> bool {
 /// Lists the nodes that the sentence about a fact presents as being in trouble.
 ///
 /// For example, "the quorum is lost because n2 is down" gives `[(Some(Down), n2)]`.
-pub fn troubled_nodes(fact: &Fact) -> Vec<Troubled> {
+pub(crate) fn troubled_nodes(fact: &Fact) -> Vec<Troubled> {
     use {Bottleneck as B, ConditionKind as K};
     match &fact.kind {
         K::QuorumLost { unavailable, .. }

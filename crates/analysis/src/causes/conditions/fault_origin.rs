@@ -26,7 +26,11 @@ pub(super) struct Extents {
 
 impl Extents {
     /// Measures both runs over `period`. `baseline` is the log of the rerun, if there has been one.
-    pub fn measure(log: &ConditionLog, baseline: Option<&ConditionLog>, period: Period) -> Extents {
+    pub(crate) fn measure(
+        log: &ConditionLog,
+        baseline: Option<&ConditionLog>,
+        period: Period,
+    ) -> Extents {
         Extents {
             with_faults: total_extents(log, period),
             without_faults: baseline.map_or_default(|rerun| total_extents(rerun, period)),

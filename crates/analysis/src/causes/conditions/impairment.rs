@@ -31,12 +31,12 @@ pub enum Impairment {
 
 impl Impairment {
     /// Returns whether a node with this impairment cannot vote or acknowledge at all.
-    pub const fn is_stopped(self) -> bool {
+    pub(crate) const fn is_stopped(self) -> bool {
         matches!(self, Impairment::Down | Impairment::Paused | Impairment::DiskBlocked)
     }
 
     /// Returns whether a node with this impairment is stopped or partitioned.
-    pub const fn is_unavailable(self) -> bool {
+    pub(crate) const fn is_unavailable(self) -> bool {
         use Impairment::{CannotReceive, CannotSend, Partitioned, Withholds};
         self.is_stopped() || matches!(self, Partitioned | CannotSend | Withholds | CannotReceive)
     }

@@ -60,7 +60,7 @@ type ServiceOf<'a> = &'a dyn Fn(Address) -> Option<usize>;
 /// The requests, nodes and trace records involved in the failure being explained. Conditions that
 /// concern a single request are logged only for these requests.
 #[derive(Clone, Debug, Default)]
-pub struct Focus {
+pub(crate) struct Focus {
     pub requests: BTreeSet<Request>,
     /// The request that the failure's description names, if any.
     pub subject: Option<Request>,
@@ -85,7 +85,7 @@ pub struct Focus {
 }
 
 impl Focus {
-    pub fn of(evidence: &Evidence<'_>) -> Focus {
+    pub(crate) fn of(evidence: &Evidence<'_>) -> Focus {
         let finding = evidence.finding;
         let records = &evidence.records;
         let mut requests = evidence.requests();
@@ -127,7 +127,7 @@ impl Focus {
     }
 
     /// Returns whether a message is about a transaction or a value of the failure.
-    pub fn is_carried_by(&self, message: &MessageFacts) -> bool {
+    pub(crate) fn is_carried_by(&self, message: &MessageFacts) -> bool {
         message.transaction.is_some_and(|transaction| self.requests.contains(&transaction))
             || message.value().is_some_and(|value| self.values.contains(&value))
     }
@@ -149,7 +149,7 @@ impl Focus {
 }
 
 /// The input to a condition-detection rule: one trace record and its context.
-pub struct Observation<'a> {
+pub(crate) struct Observation<'a> {
     pub record: &'a Record,
     /// What the oracles reported for this record.
     pub signals: &'a [Signal],
@@ -161,7 +161,7 @@ pub struct Observation<'a> {
 /// Runs the detection rules over a full trace and logs the abnormal conditions that they find. It
 /// keeps no trace records.
 #[derive(Debug)]
-pub struct ConditionDetector {
+pub(crate) struct ConditionDetector {
     cluster: Cluster,
     focus: Focus,
     rules: Vec<Box<dyn Rule>>,
@@ -178,7 +178,7 @@ impl ConditionDetector {
     /// Creates a detector of abnormal conditions for a run of `scenario`. If `is_custom`, a
     /// user-supplied protocol replaces the scenario's, so its quorum size and other characteristics
     /// are unknown.
-    pub fn new(scenario: &Scenario, is_custom: bool, focus: Focus) -> ConditionDetector {
+    pub(crate) fn new(scenario: &Scenario, is_custom: bool, focus: Focus) -> ConditionDetector {
         ConditionDetector {
             cluster: Cluster::new(scenario, is_custom),
             focus,
@@ -192,7 +192,7 @@ impl ConditionDetector {
         }
     }
 
-    pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
+    pub(crate) fn observe(&mut self, record: &Record, signals: &[Signal]) {
         // This comes first, so that a second that has just ended is judged with the faults that
         // were active in it, even if this record heals them.
         self.throughput.observe(record, &self.cluster, &mut self.log);

@@ -10,13 +10,13 @@ pub(super) struct Monitoring {
 }
 
 impl Monitoring {
-    pub fn new(scenario: &Scenario) -> Monitoring {
+    pub(crate) fn new(scenario: &Scenario) -> Monitoring {
         Monitoring { graph: scenario.service_graph() }
     }
 
     /// Returns whether a message is a monitor's probe, the request of a health check, or the
     /// response to either.
-    pub fn includes(&self, from: Address, to: Address) -> bool {
+    pub(crate) fn includes(&self, from: Address, to: Address) -> bool {
         if matches!(from, Address::Monitor(_)) || matches!(to, Address::Monitor(_)) {
             return true;
         }

@@ -101,12 +101,12 @@ impl ConditionKind {
         }
     }
 
-    pub const fn id(&self) -> &'static str {
+    pub(crate) const fn id(&self) -> &'static str {
         let (id, _) = self.id_and_relevance();
         id
     }
 
-    pub const fn relevance(&self) -> Relevance {
+    pub(crate) const fn relevance(&self) -> Relevance {
         let (_, relevance) = self.id_and_relevance();
         relevance
     }

@@ -26,7 +26,7 @@ use super::{ServiceOf, causal_order, choose_steps, connection, violation};
 
 /// Returns the steps that explain how the faults led to a failure, in causal order. `baseline` is
 /// the condition log of the rerun without the faults, if there has been one.
-pub fn explanation_steps<'a>(
+pub(crate) fn explanation_steps<'a>(
     log: &'a ConditionLog,
     baseline: Option<&ConditionLog>,
     failure: &Failure<'a>,

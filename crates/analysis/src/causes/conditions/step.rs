@@ -15,7 +15,7 @@ use super::throughput::Rates;
 
 /// How many of the harmed requests passed through a step, or waited on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Share {
+pub(crate) enum Share {
     Unknown,
     /// Fewer than a quarter.
     Few,
@@ -24,7 +24,7 @@ pub enum Share {
 
 /// Conditions of one kind that are reported together.
 #[derive(Debug)]
-pub struct Step<'a> {
+pub(crate) struct Step<'a> {
     /// Never empty. The first is the one that the sentence describes, if it describes only one.
     pub conditions: Vec<&'a Condition>,
     /// The step's position in order of relevance. 0 is the most relevant.
@@ -50,7 +50,7 @@ pub struct Step<'a> {
 impl<'a> Step<'a> {
     /// Creates a step that has not been weighed. `weigh_steps`, `choose_steps` and `causal_order`
     /// fill in the other fields.
-    pub fn of(conditions: Vec<&'a Condition>) -> Step<'a> {
+    pub(crate) fn of(conditions: Vec<&'a Condition>) -> Step<'a> {
         Step {
             importance: conditions[0].fact.kind.relevance().importance,
             conditions,
@@ -66,44 +66,44 @@ impl<'a> Step<'a> {
     }
 
     /// Lowers the step's importance to `limit`, unless it is already lower.
-    pub fn demote_to(&mut self, limit: Importance) {
+    pub(crate) fn demote_to(&mut self, limit: Importance) {
         self.importance = self.importance.demoted_to(limit);
     }
 
     /// Returns the condition that represents the step.
-    pub fn main(&self) -> &'a Condition {
+    pub(crate) fn main(&self) -> &'a Condition {
         self.conditions[0]
     }
 
-    pub fn fact(&self) -> &'a Fact {
+    pub(crate) fn fact(&self) -> &'a Fact {
         &self.main().fact
     }
 
-    pub fn kind(&self) -> &'a ConditionKind {
+    pub(crate) fn kind(&self) -> &'a ConditionKind {
         &self.main().fact.kind
     }
 
     /// Returns whether only a few of the harmed requests were affected by the step.
-    pub fn is_marginal(&self) -> bool {
+    pub(crate) fn is_marginal(&self) -> bool {
         self.share == Share::Few
     }
 
-    pub fn is_decision(&self) -> bool {
+    pub(crate) fn is_decision(&self) -> bool {
         matches!(self.kind(), ConditionKind::Decided { .. })
     }
 
     /// Returns whether the step is a decision that was made only once.
-    pub fn is_single_decision(&self) -> bool {
+    pub(crate) fn is_single_decision(&self) -> bool {
         self.is_decision() && self.count() == 1
     }
 
     /// Returns whether the step says that a node is over capacity.
-    pub fn is_over_capacity(&self) -> bool {
+    pub(crate) fn is_over_capacity(&self) -> bool {
         matches!(self.kind(), ConditionKind::OverCapacity { .. })
     }
 
     /// Returns whether the step's sentence says that calls wait for a pool, and names the pool.
-    pub fn names_pool(&self) -> bool {
+    pub(crate) fn names_pool(&self) -> bool {
         matches!(
             self.kind(),
             ConditionKind::PoolWait { .. }
@@ -112,7 +112,7 @@ impl<'a> Step<'a> {
     }
 
     /// Returns whether the harmed requests met a shortage of workers, connections or queue space.
-    pub fn shows_saturation(&self) -> bool {
+    pub(crate) fn shows_saturation(&self) -> bool {
         use CallFailure::{ConnectionLimit, Overloaded, PoolTimeout};
         use ConditionKind as K;
         let is_shortage = match self.kind() {
@@ -133,13 +133,13 @@ impl<'a> Step<'a> {
     }
 
     /// Returns whether the step describes a rate, which is measured over whole seconds.
-    pub fn is_rate(&self) -> bool {
+    pub(crate) fn is_rate(&self) -> bool {
         self.is_over_capacity() || matches!(self.kind(), ConditionKind::LoadRise { .. })
     }
 
     /// For an `OverCapacity` step, returns each node's rates in the seconds in which it fell
     /// behind.
-    pub fn overloads(&self) -> BTreeMap<Address, Vec<Rates>> {
+    pub(crate) fn overloads(&self) -> BTreeMap<Address, Vec<Rates>> {
         let mut nodes: BTreeMap<Address, Vec<Rates>> = BTreeMap::new();
         for condition in &self.conditions {
             let Some(node) = condition.fact.node else { continue };
@@ -151,24 +151,24 @@ impl<'a> Step<'a> {
 
     /// Returns the earliest of the conditions that the sentence describes. A sentence about states
     /// describes only the main one.
-    pub fn first(&self) -> &'a Condition {
+    pub(crate) fn first(&self) -> &'a Condition {
         let series =
             self.conditions.iter().copied().filter(|condition| condition.state().is_none());
         series.min_by_key(|condition| (condition.began(), condition.first())).unwrap_or(self.main())
     }
 
-    pub fn began(&self) -> Instant {
+    pub(crate) fn began(&self) -> Instant {
         self.first().began()
     }
 
     /// Returns the record at which the step was first observed. That can be later than `began`: a
     /// delay, for example, is observed only when it ends.
-    pub fn first_record(&self) -> Citation {
+    pub(crate) fn first_record(&self) -> Citation {
         self.first().first()
     }
 
     /// Returns whether the step still holds, or happens again, at or after a time.
-    pub fn lasts_past(&self, at: Instant) -> bool {
+    pub(crate) fn lasts_past(&self, at: Instant) -> bool {
         self.conditions.iter().any(|condition| match &condition.support {
             Support::State(state) => state.to.is_none_or(|to| to.at >= at),
             Support::Series(series) => series.last().at >= at,
@@ -176,12 +176,12 @@ impl<'a> Step<'a> {
     }
 
     /// Counts the events of the step. A state has none.
-    pub fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         self.conditions.iter().map(|condition| condition.events().len() as u64).sum()
     }
 
     /// Returns the nodes at which the step's event occurs more than once.
-    pub fn recurring_nodes(&self) -> BTreeSet<Address> {
+    pub(crate) fn recurring_nodes(&self) -> BTreeSet<Address> {
         let mut nodes = self.nodes();
         nodes.retain(|node| {
             let at_node =
@@ -192,17 +192,17 @@ impl<'a> Step<'a> {
     }
 
     /// Counts the separate periods of a state. One that begins as another ends continues it.
-    pub fn periods(&self) -> usize {
+    pub(crate) fn periods(&self) -> usize {
         let states = self.conditions.iter().filter_map(|condition| condition.state());
         let ends: BTreeSet<_> = states.clone().filter_map(|state| Some(state.to?.at)).collect();
         states.filter(|state| !ends.contains(&state.from.at)).count()
     }
 
-    pub fn nodes(&self) -> BTreeSet<Address> {
+    pub(crate) fn nodes(&self) -> BTreeSet<Address> {
         self.conditions.iter().filter_map(|condition| condition.fact.node).collect()
     }
 
-    pub fn peers(&self) -> BTreeSet<Address> {
+    pub(crate) fn peers(&self) -> BTreeSet<Address> {
         self.conditions.iter().filter_map(|condition| condition.fact.peer).collect()
     }
 }

@@ -28,7 +28,7 @@ use super::condition_log::{ConditionLog, Fact};
 use super::impairment::Impairment;
 use crate::causes::trace::index::first_cause;
 
-pub const SECOND: Span = Span::secs(1);
+pub(crate) const SECOND: Span = Span::secs(1);
 
 /// The work of one node in one second.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -44,7 +44,7 @@ impl Rates {
     }
 
     /// Unpacks the `detail` of an `OverCapacity` event.
-    pub const fn unpack(detail: u64) -> Rates {
+    pub(crate) const fn unpack(detail: u64) -> Rates {
         Rates { arrived: (detail >> 32) as u32, handled: detail as u32 }
     }
 
@@ -55,7 +55,7 @@ impl Rates {
 }
 
 /// Returns the node that fell furthest behind, given the seconds in which each did.
-pub fn most_overloaded(nodes: &BTreeMap<Address, Vec<Rates>>) -> Option<Address> {
+pub(crate) fn most_overloaded(nodes: &BTreeMap<Address, Vec<Rates>>) -> Option<Address> {
     let (node, _) = nodes.iter().max_by_key(|(_, seconds)| total_excess(seconds))?;
     Some(*node)
 }
@@ -187,7 +187,7 @@ fn replica_overrun(
 }
 
 #[derive(Debug)]
-pub struct Throughput {
+pub(crate) struct Throughput {
     graph: Option<ServiceGraph>,
     nodes: Vec<NodeMeters>,
     /// The index of the second that is being measured.
@@ -201,7 +201,7 @@ pub struct Throughput {
 }
 
 impl Throughput {
-    pub fn new(scenario: &Scenario) -> Throughput {
+    pub(crate) fn new(scenario: &Scenario) -> Throughput {
         Throughput {
             graph: scenario.service_graph(),
             nodes: vec![NodeMeters::default(); scenario.nodes.into()],
@@ -212,7 +212,7 @@ impl Throughput {
     }
 
     /// Returns a node's rates in each whole second of the run.
-    pub fn rates(&self, node: Address, bottleneck: Bottleneck) -> Option<&[Rates]> {
+    pub(crate) fn rates(&self, node: Address, bottleneck: Bottleneck) -> Option<&[Rates]> {
         let meters = self.nodes.get(index_of(node)?)?;
         Some(match bottleneck {
             Bottleneck::Messages => &meters.messages.past,
@@ -221,7 +221,7 @@ impl Throughput {
         })
     }
 
-    pub fn observe(&mut self, record: &Record, cluster: &Cluster, log: &mut ConditionLog) {
+    pub(crate) fn observe(&mut self, record: &Record, cluster: &Cluster, log: &mut ConditionLog) {
         while self.second < record.at.0 / SECOND.0 {
             self.end_second(record, cluster, log);
         }

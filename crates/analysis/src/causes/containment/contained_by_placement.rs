@@ -14,7 +14,7 @@ use crate::causes::trace::index::{Index, Memory, applied_primitive};
 
 /// Returns a containment event for each candidate fault that was confined to one failure domain
 /// (such as a zone) holding a minority of the nodes, while the other nodes kept serving.
-pub fn contained_by_placement(
+pub(crate) fn contained_by_placement(
     trace: &dyn Memory,
     index: &Index,
     suspects: &[FaultId],
@@ -83,6 +83,6 @@ fn first_response_after(trace: &dyn Memory, index: &Index, fault: EventId) -> Op
 }
 
 /// Returns the size of a majority of `nodes`.
-pub fn majority(nodes: u16) -> usize {
+pub(crate) fn majority(nodes: u16) -> usize {
     usize::from(nodes) / 2 + 1
 }

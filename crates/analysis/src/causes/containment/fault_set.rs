@@ -10,20 +10,20 @@ use std::ops::{BitAnd, BitOr, BitOrAssign};
 pub(super) struct FaultSet(u64);
 
 impl FaultSet {
-    pub const EMPTY: FaultSet = FaultSet(0);
+    pub(crate) const EMPTY: FaultSet = FaultSet(0);
     /// The number of suspects that a set can tell apart.
-    pub const CAPACITY: usize = 64;
+    pub(crate) const CAPACITY: usize = 64;
 
     /// Returns the set of just the suspect at `position`.
-    pub const fn only(position: usize) -> FaultSet {
+    pub(crate) const fn only(position: usize) -> FaultSet {
         FaultSet(1 << position)
     }
 
-    pub const fn is_empty(self) -> bool {
+    pub(crate) const fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    pub const fn contains(self, position: usize) -> bool {
+    pub(crate) const fn contains(self, position: usize) -> bool {
         self.0 & (1 << position) != 0
     }
 }

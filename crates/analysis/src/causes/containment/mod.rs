@@ -46,7 +46,7 @@ const PRESUMED_MECHANISMS: [&str; 4] = ["backoff", "jitter", "anti-affinity", "s
 
 impl ContainmentEvent {
     /// Creates a containment event with a single occurrence.
-    pub fn once(
+    pub(crate) fn once(
         mechanism: &'static str,
         at: EventId,
         text: String,
@@ -57,7 +57,7 @@ impl ContainmentEvent {
     }
 
     /// Returns the rerun that tests whether this mechanism prevented a failure, if there is one.
-    pub fn confirming_rerun(&self) -> Option<Question> {
+    pub(crate) fn confirming_rerun(&self) -> Option<Question> {
         // If a fault switched the mechanism on, omit that fault to keep the mechanism off.
         // `Question::Rest` reruns to the end without it, to see which failures there are.
         if let Some(fault) = self.enabled_by {
@@ -75,7 +75,7 @@ impl ContainmentEvent {
 
     /// Returns whether the mechanism leaves no event in the trace. An explanation says that such a
     /// mechanism helped only if a rerun without it has more failures.
-    pub fn is_presumed(&self) -> bool {
+    pub(crate) fn is_presumed(&self) -> bool {
         PRESUMED_MECHANISMS.contains(&self.containment.mechanism)
     }
 }

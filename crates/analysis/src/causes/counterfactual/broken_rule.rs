@@ -75,7 +75,7 @@ fn is_still_violated(session: &Session, finding: &Finding, rules: &[&'static str
 
 /// Returns the last step before a violation at which a node did what the rule forbids, if the
 /// trace records such steps.
-pub fn violating_record<'a>(
+pub(crate) fn violating_record<'a>(
     session: &'a Session,
     finding: &Finding,
     rule: &str,

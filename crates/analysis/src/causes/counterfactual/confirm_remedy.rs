@@ -37,9 +37,9 @@ pub enum Grade {
 /// over all seeds. It counts affected requests or, for a violation, the seeds in which it occurs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Effect {
-    pub harm: Harm,
-    pub before: u64,
-    pub after: u64,
+    pub(crate) harm: Harm,
+    pub(crate) before: u64,
+    pub(crate) after: u64,
 }
 
 impl Effect {
@@ -53,12 +53,12 @@ impl Effect {
 pub struct Fix {
     pub change: Change,
     pub grade: Grade,
-    pub safety_effect: SafetyEffect,
-    pub seeds: u64,
+    pub(crate) safety_effect: SafetyEffect,
+    pub(crate) seeds: u64,
     /// The change's effect on the failure being fixed, followed by any other clear effects.
-    pub effects: Vec<Effect>,
+    pub(crate) effects: Vec<Effect>,
     /// The guarantee that the change gives up.
-    pub risk: Option<&'static str>,
+    pub(crate) risk: Option<&'static str>,
     /// Whether this is the standard fix for a step of the failure's explanation.
     pub is_standard: bool,
 }
@@ -112,7 +112,7 @@ pub(super) struct Comparison<'a> {
 impl Comparison<'_> {
     /// Returns `change` as a `Fix` if the reruns confirm that it reduces `harm` without increasing
     /// a more serious kind of harm.
-    pub fn confirmed_fix(
+    pub(crate) fn confirmed_fix(
         &self,
         change: &Change,
         safety_effect: SafetyEffect,
@@ -283,7 +283,7 @@ impl Comparison<'_> {
     }
 
     /// Counts the seeds with which more than 80% of `harm` remains despite the change.
-    pub fn dissenting_seeds(&self, harm: Harm) -> u64 {
+    pub(crate) fn dissenting_seeds(&self, harm: Harm) -> u64 {
         self.effect_by_seed(harm).filter(|seed| seed.after * 5 > seed.before * 4).count() as u64
     }
 

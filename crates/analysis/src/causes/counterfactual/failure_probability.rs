@@ -19,7 +19,7 @@ use crate::causes::trace::shorten_causal_path::informativeness;
 
 /// Number of times that the run is continued from each sample time, each with a different random
 /// seed.
-pub const FUTURES: u32 = 12;
+pub(crate) const FUTURES: u32 = 12;
 /// Number of evenly spaced times at which the failure probability is estimated before any
 /// refinement.
 const INITIAL_SAMPLES: u64 = 10;
@@ -146,7 +146,7 @@ impl FailureProbability {
     }
 
     /// Returns the progress, counted in reruns.
-    pub fn progress(&self) -> Progress {
+    pub(crate) fn progress(&self) -> Progress {
         let done = self.samples.iter().map(|sample| sample.probability.of).sum();
         let samples_to_add = if self.is_done() { 0 } else { BISECTIONS_MAX - self.bisections };
         Progress { done, of: (self.samples.len() as u32 + samples_to_add) * FUTURES }

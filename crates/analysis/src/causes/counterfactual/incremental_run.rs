@@ -12,7 +12,7 @@ const TIME_SLICE: Span = Span::millis(20);
 const MICROS_PER_EVENT: u64 = 10;
 
 #[derive(Clone, Debug)]
-pub struct IncrementalRun {
+pub(crate) struct IncrementalRun {
     pub trial: Trial,
     pub until: Instant,
     /// If set, the run switches to a different random seed, given as (time of the switch, new
@@ -21,7 +21,7 @@ pub struct IncrementalRun {
 }
 
 /// The result of one call to [`IncrementalRun::advance`].
-pub struct Advance {
+pub(crate) struct Advance {
     /// Number of events simulated.
     pub simulated: u64,
     /// Whether the run has reached the requested time or its end.
@@ -29,12 +29,12 @@ pub struct Advance {
 }
 
 impl IncrementalRun {
-    pub const fn new(trial: Trial, until: Instant) -> IncrementalRun {
+    pub(crate) const fn new(trial: Trial, until: Instant) -> IncrementalRun {
         IncrementalRun { trial, until, reseed: None }
     }
 
     /// Simulates about `events_max` more events, or up to `stop` if that comes first.
-    pub fn advance(
+    pub(crate) fn advance(
         &mut self,
         events_max: u64,
         stop: Instant,

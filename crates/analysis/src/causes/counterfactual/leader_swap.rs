@@ -23,7 +23,7 @@ const OTHER_SEEDS: u64 = 3;
 
 /// The nodes that became leader in a run, in order.
 #[derive(Debug, Default)]
-pub struct Leaders {
+pub(crate) struct Leaders {
     elections: Vec<Election>,
 }
 
@@ -40,7 +40,7 @@ struct Succession {
 }
 
 impl Leaders {
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         if let EventKind::Noted(ProtocolEvent::Role { role, .. }) = record.what
             && role.is_leading()
             && let Some(winner) = record.who
@@ -120,7 +120,7 @@ impl RemainingFault<'_> {
 
 /// Two nodes that trade places in the targets of some faults.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LeaderSwap {
+pub(crate) struct LeaderSwap {
     pair: LeaderPair,
     faults: BTreeSet<FaultId>,
     /// When the fault that calls for the swap is injected.
@@ -132,7 +132,7 @@ pub struct LeaderSwap {
 impl LeaderSwap {
     /// Lists the swaps that let the faults up to `until` hit the same roles in the rerun without
     /// `omitted` as in the run.
-    pub fn all(
+    pub(crate) fn all(
         inputs: &[TimedInput],
         omitted: FaultId,
         run_leaders: &Leaders,
@@ -199,18 +199,18 @@ impl LeaderSwap {
     /// Lists this swap with the run's seed, and then with other seeds. If a violation recurs with
     /// only some of them, the omitted fault did more than change the leader: it made the violation
     /// likelier.
-    pub fn with_each_seed(&self) -> impl Iterator<Item = LeaderSwap> {
+    pub(crate) fn with_each_seed(&self) -> impl Iterator<Item = LeaderSwap> {
         let seeds = std::iter::once(None).chain((1..=OTHER_SEEDS).map(Some));
         seeds.map(|seed| LeaderSwap { seed, ..self.clone() })
     }
 
     /// Returns when the seed changes, and to what. It changes only at the moved fault's injection,
     /// because an earlier change could elect yet another leader.
-    pub fn reseed(&self) -> Option<(Instant, u64)> {
+    pub(crate) fn reseed(&self) -> Option<(Instant, u64)> {
         Some((self.at, self.seed?))
     }
 
-    pub fn apply(&self, mut inputs: Vec<TimedInput>) -> Vec<TimedInput> {
+    pub(crate) fn apply(&self, mut inputs: Vec<TimedInput>) -> Vec<TimedInput> {
         for timed in &mut inputs {
             if let Input::Inject(fault, plan) = &mut timed.input
                 && self.faults.contains(fault)

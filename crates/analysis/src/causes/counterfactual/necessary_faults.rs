@@ -23,7 +23,7 @@ use crate::causes::trace::backward_slice::Strength;
 
 /// Signals that the search cannot continue until a rerun without these faults has been made.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unknown(pub BTreeSet<FaultId>);
+pub(crate) struct Unknown(pub BTreeSet<FaultId>);
 
 /// The faults that caused a finding, and how each was confirmed.
 pub type Causes = BTreeMap<FaultId, Confirmed>;
@@ -33,7 +33,7 @@ const SETS_MAX: usize = 3;
 
 /// A candidate fault, and how strongly the trace links it to the finding. Lists of candidates are
 /// ordered least likely first.
-pub type Suspect = (FaultId, Strength);
+pub(crate) type Suspect = (FaultId, Strength);
 
 /// Takes a set of faults to omit, and returns how closely that rerun reproduces the finding.
 type RerunWithout<'a> = dyn FnMut(&BTreeSet<FaultId>) -> Result<Reproduction, Unknown> + 'a;
@@ -44,7 +44,7 @@ type RerunWithout<'a> = dyn FnMut(&BTreeSet<FaultId>) -> Result<Reproduction, Un
 ///
 /// # Errors
 /// Returns the rerun that is needed before the search can continue.
-pub fn decide(
+pub(crate) fn decide(
     suspects: &[Suspect],
     mut rerun_without: impl FnMut(&BTreeSet<FaultId>) -> Result<Reproduction, Unknown>,
 ) -> Result<Option<Causes>, Unknown> {

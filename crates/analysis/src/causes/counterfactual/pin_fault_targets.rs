@@ -37,7 +37,7 @@ pub fn pinned(session: &Session) -> Vec<TimedInput> {
 
 /// Rewrites each fault in `inputs` to use the times and target nodes at which it was actually
 /// applied. `applied` holds the trace records of the applied fault primitives.
-pub fn pin(inputs: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
+pub(crate) fn pin(inputs: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
     let steps_by_fault = applied_by_fault(applied);
     let mut pinned = inputs.to_vec();
     for timed in &mut pinned {
@@ -89,7 +89,7 @@ fn planned_delays(plan: &Plan) -> Vec<Span> {
 /// Returns the inputs of an ongoing session, with targets such as "the leader" replaced by the
 /// nodes that they resolved to. Unlike [`pinned`], this keeps the steps of each fault that have not
 /// been applied yet.
-pub fn named(session: &Session) -> Vec<TimedInput> {
+pub(crate) fn named(session: &Session) -> Vec<TimedInput> {
     // Only the faults that target a role need resolving, so the records are needed only until just
     // after the last of those was applied.
     let last_leader_fault = session
@@ -104,7 +104,7 @@ pub fn named(session: &Session) -> Vec<TimedInput> {
 }
 
 /// Like [`named`], with the records of the applied fault primitives.
-pub fn name_targets(inputs: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
+pub(crate) fn name_targets(inputs: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
     let steps_by_fault = applied_by_fault(applied);
     let mut inputs = inputs.to_vec();
     for timed in &mut inputs {
@@ -139,7 +139,7 @@ pub fn without(inputs: &[TimedInput], is_omitted: impl Fn(FaultId) -> bool) -> V
 
 /// Returns a copy of `inputs` in which `fault` affects a majority: its original targets plus as
 /// many other nodes as needed. The faults' targets must already be resolved to nodes.
-pub fn widened(inputs: &[TimedInput], fault: FaultId, nodes: u16) -> Vec<TimedInput> {
+pub(crate) fn widened(inputs: &[TimedInput], fault: FaultId, nodes: u16) -> Vec<TimedInput> {
     let mut inputs = inputs.to_vec();
     for timed in &mut inputs {
         if let Input::Inject(id, plan) = &mut timed.input

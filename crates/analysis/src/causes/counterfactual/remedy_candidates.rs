@@ -21,7 +21,7 @@ const CHANGES_BEFORE_TIMEOUTS: usize = 3;
 
 /// The effect of a configuration change on the protocol's guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum SafetyEffect {
+pub(crate) enum SafetyEffect {
     /// The change restores a protocol rule that safety depends on.
     Guarantee,
     /// The change raises the number of faults that the protocol tolerates.
@@ -34,7 +34,7 @@ pub enum SafetyEffect {
     RemovesSafetyRule,
 }
 
-pub fn safety_effect(change: &Change) -> SafetyEffect {
+pub(crate) fn safety_effect(change: &Change) -> SafetyEffect {
     match change {
         // Read repair guarantees nothing: no request waits for the repair, so it can still be in
         // flight at the next read.

@@ -48,7 +48,7 @@ const SEEDS_FOR_RARE_VIOLATION: u64 = 30;
 /// Index of the unchanged scenario among the candidates.
 pub(super) const BASELINE: usize = 0;
 /// Maximum number of sentences in a summary of remedies.
-pub const SENTENCES_MAX: usize = 3;
+pub(crate) const SENTENCES_MAX: usize = 3;
 
 /// The effect of a configuration change on a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -112,7 +112,7 @@ impl Candidate {
     }
 
     /// Returns whether the candidate has also been rerun with other seeds than the run's own.
-    pub const fn has_other_seeds(&self) -> bool {
+    pub(crate) const fn has_other_seeds(&self) -> bool {
         self.runs.len() > 1
     }
 }

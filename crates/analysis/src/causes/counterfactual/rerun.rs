@@ -29,7 +29,7 @@ pub const GRACE: Span = Span::millis(500);
 /// The counterfactual question that a rerun answers, which determines how its inputs differ from
 /// the original run's.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Question {
+pub(crate) enum Question {
     /// Does the finding occur without these faults?
     Without(BTreeSet<FaultId>),
     /// Does a similar finding occur without this fault? In this rerun, the other faults resolve
@@ -47,7 +47,7 @@ pub enum Question {
 
 /// How closely a rerun reproduces a finding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Reproduction {
+pub(crate) enum Reproduction {
     /// No similar finding occurs.
     #[default]
     Nothing,
@@ -59,7 +59,7 @@ pub enum Reproduction {
 
 /// The result of a rerun.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Answer {
+pub(crate) struct Answer {
     /// How closely the finding was reproduced.
     pub reproduction: Reproduction,
     /// Property and subject of each failure, violation and stall.
@@ -75,14 +75,14 @@ pub struct Answer {
 
 impl Answer {
     /// Returns whether the rerun has the original finding, or a similar one.
-    pub fn reproduces_finding(&self) -> bool {
+    pub(crate) fn reproduces_finding(&self) -> bool {
         self.reproduction != Reproduction::Nothing
     }
 }
 
 /// The criteria for recognising a finding in a rerun.
 #[derive(Clone, Debug)]
-pub struct FindingCriteria {
+pub(crate) struct FindingCriteria {
     property: &'static str,
     /// Whether `property` names a mechanism that contained an error, as opposed to a property that
     /// an oracle checks. The name alone is ambiguous, because some mechanisms are named after the
@@ -106,7 +106,7 @@ pub struct FindingCriteria {
 impl FindingCriteria {
     /// Creates the criteria for recognising `finding` in a rerun. `signals` are the oracle signals
     /// of the original run.
-    pub fn new<'a>(
+    pub(crate) fn new<'a>(
         finding: &Finding,
         signals: impl Iterator<Item = &'a Signal>,
     ) -> FindingCriteria {
@@ -140,13 +140,13 @@ impl FindingCriteria {
 
     /// Makes the rerun trace every message, if `wanted`.
     #[must_use]
-    pub fn with_messages(self, wanted: bool) -> FindingCriteria {
+    pub(crate) fn with_messages(self, wanted: bool) -> FindingCriteria {
         FindingCriteria { with_messages: wanted, ..self }
     }
 
     /// Sets the latest time at which a finding in the rerun counts as a match.
     #[must_use]
-    pub fn until(self, until: Instant) -> FindingCriteria {
+    pub(crate) fn until(self, until: Instant) -> FindingCriteria {
         FindingCriteria { until, ..self }
     }
 
@@ -174,7 +174,7 @@ impl FindingCriteria {
 }
 
 /// The run that a rerun repeats, and the finding that it looks for.
-pub struct RerunSetup<'a> {
+pub(crate) struct RerunSetup<'a> {
     pub scenario: &'a Scenario,
     /// If given, this runs instead of the scenario's protocol.
     pub custom_protocol: Option<&'a CustomProtocol>,
@@ -217,7 +217,7 @@ fn with_switch_off(inputs: &[TimedInput], switch: &'static str) -> Vec<TimedInpu
 
 /// An incremental rerun that answers one [`Question`].
 #[derive(Clone, Debug)]
-pub struct Retrial {
+pub(crate) struct Retrial {
     pub run: IncrementalRun,
     observer: Observer,
 }
@@ -228,7 +228,7 @@ impl Retrial {
     /// A rerun that only checks whether the finding recurs stops shortly after the finding's
     /// original time. Other reruns, such as one with a mechanism disabled, continue to the end of
     /// the original run, because new failures may appear late.
-    pub fn from_setup(setup: &RerunSetup<'_>, question: &Question) -> Retrial {
+    pub(crate) fn from_setup(setup: &RerunSetup<'_>, question: &Question) -> Retrial {
         let until = match question {
             Question::Without(_) | Question::AsWritten(_) => setup.criteria.until,
             Question::Rest(_) | Question::SwitchedOff(_) | Question::Majority(_) => setup.end,
@@ -253,12 +253,12 @@ impl Retrial {
 
     /// Simulates about `events_max` more events. Returns the number simulated, and the result if
     /// the rerun has finished.
-    pub fn work(&mut self, events_max: u64) -> (u64, Option<Answer>) {
+    pub(crate) fn work(&mut self, events_max: u64) -> (u64, Option<Answer>) {
         self.work_with_observer(events_max, |_, _| {})
     }
 
     /// Like [`Retrial::work`], but also passes each record and its signals to `watch`.
-    pub fn work_with_observer(
+    pub(crate) fn work_with_observer(
         &mut self,
         events_max: u64,
         watch: impl FnMut(&Record, &[Signal]),
@@ -268,7 +268,7 @@ impl Retrial {
     }
 
     /// Simulates up to `target`, with no event limit.
-    pub fn play(&mut self, target: Instant) {
+    pub(crate) fn play(&mut self, target: Instant) {
         self.advance(u64::MAX, target, |_, _| {});
     }
 
@@ -286,7 +286,7 @@ impl Retrial {
 
     /// Returns a copy of the current state that continues with another random seed.
     #[must_use]
-    pub fn other_future(&self, seed: u64) -> Retrial {
+    pub(crate) fn other_future(&self, seed: u64) -> Retrial {
         let mut other = self.clone();
         other.run.trial.reseed(seed);
         other

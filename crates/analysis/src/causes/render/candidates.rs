@@ -72,13 +72,13 @@ pub(super) struct Candidates {
 }
 
 impl Candidates {
-    pub fn push(&mut self, error: Candidate) {
+    pub(crate) fn push(&mut self, error: Candidate) {
         self.errors.push(error);
     }
 
     /// Returns whether an error on the path to the failure is due only to faults other than
     /// `ended`.
-    pub fn has_error_of_other_faults(&self, ended: &[FaultId]) -> bool {
+    pub(crate) fn has_error_of_other_faults(&self, ended: &[FaultId]) -> bool {
         self.errors.iter().any(|error| {
             let shows_ended_fault = ended.iter().any(|fault| error.faults.contains(fault));
             error.is_on_path && error.shows_fault() && !shows_ended_fault
@@ -86,18 +86,18 @@ impl Candidates {
     }
 
     /// Removes the errors that would only repeat `line`.
-    pub fn remove_copies_of(&mut self, line: &Line) {
+    pub(crate) fn remove_copies_of(&mut self, line: &Line) {
         self.errors.retain(|error| error.line.text != line.text);
     }
 
     /// Removes the sentences on what became of the clients' attempts, unless they are essential.
-    pub fn remove_attempts(&mut self) {
+    pub(crate) fn remove_attempts(&mut self) {
         self.errors
             .retain(|error| error.is_essential || !matches!(error.fact.kind, K::Attempts(_)));
     }
 
     /// Presents commits and aborts as the protocol working as designed.
-    pub fn mark_outcomes_as_reactions(&mut self) {
+    pub(crate) fn mark_outcomes_as_reactions(&mut self) {
         for error in &mut self.errors {
             if matches!(error.fact.kind, K::TransactionOutcome { .. }) {
                 error.line.is_reaction = true;
@@ -107,7 +107,7 @@ impl Candidates {
 
     /// Demotes the errors whose point another one makes better. `outlasts_fault` says whether the
     /// failure goes on after its faults have ended.
-    pub fn demote_redundant(&mut self, narrator: &Narrator, outlasts_fault: bool) {
+    pub(crate) fn demote_redundant(&mut self, narrator: &Narrator, outlasts_fault: bool) {
         self.remove_vague_overloads(narrator);
         self.promote_exhausted_pools();
         self.demote_bit_flips();
@@ -222,7 +222,7 @@ impl Candidates {
 
     /// Adds a sentence on the requests that suffer `harm` only because of a resource that they
     /// share, if one of the key errors is about such a resource.
-    pub fn add_sharing(&mut self, sharing: &Sharing, harm: Harm) {
+    pub(crate) fn add_sharing(&mut self, sharing: &Sharing, harm: Harm) {
         let mut key_errors: Vec<&Candidate> = self
             .errors
             .iter()
@@ -248,7 +248,7 @@ impl Candidates {
 
     /// Chooses errors for at most `sentences_max` sentences. If some of `faults` have no error
     /// among those, leaves one sentence free to say so.
-    pub fn select(&self, sentences_max: usize, faults: &[FaultId]) -> Selection<'_> {
+    pub(crate) fn select(&self, sentences_max: usize, faults: &[FaultId]) -> Selection<'_> {
         let selection = self.select_within(sentences_max, faults);
         if selection.unexplained.is_empty() {
             return selection;
@@ -339,7 +339,7 @@ pub(super) struct Selection<'a> {
 impl Selection<'_> {
     /// Writes a line for each error. If `marks_deciding`, marks the most relevant of those on the
     /// path to the failure.
-    pub fn lines(&self, marks_deciding: bool) -> Vec<Line> {
+    pub(crate) fn lines(&self, marks_deciding: bool) -> Vec<Line> {
         let most_relevant = self
             .choices
             .iter()
@@ -363,7 +363,7 @@ impl Selection<'_> {
     }
 
     /// Writes the line that names the unexplained faults, if there are any.
-    pub fn unexplained_line(&self, at: Instant) -> Option<Line> {
+    pub(crate) fn unexplained_line(&self, at: Instant) -> Option<Line> {
         if self.unexplained.is_empty() {
             return None;
         }

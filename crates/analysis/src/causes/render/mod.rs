@@ -145,7 +145,7 @@ impl Chain {
 
     /// Returns whether a fault is blamed for harm to clients, but none of the chain's errors
     /// explains how the fault led to that harm.
-    pub fn has_gap(&self, session: &Session) -> bool {
+    pub(crate) fn has_gap(&self, session: &Session) -> bool {
         let Some(harm) = self.harm_done() else { return false };
         if self.faults.is_empty() {
             return false;

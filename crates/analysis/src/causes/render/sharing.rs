@@ -31,7 +31,11 @@ pub(super) struct Sharing {
 }
 
 impl Sharing {
-    pub fn of(session: &Session, harmed: &[HarmedRequest], faults: &[FaultId]) -> Option<Sharing> {
+    pub(crate) fn of(
+        session: &Session,
+        harmed: &[HarmedRequest],
+        faults: &[FaultId],
+    ) -> Option<Sharing> {
         let graph = session.scenario().service_graph()?;
         let starts = harmed.iter().map(|request| request.period.start);
         let first_start = starts.clone().min()?;
@@ -44,7 +48,7 @@ impl Sharing {
 
     /// Returns one of the two sentences, if `fact` is about a shared resource that other requests
     /// have used up. `harm` is what the affected requests suffered.
-    pub fn sentence(&self, fact: &Fact, harm: Harm) -> Option<String> {
+    pub(crate) fn sentence(&self, fact: &Fact, harm: Harm) -> Option<String> {
         let resource = self.resource(fact)?;
         let verb = match harm {
             Harm::Slow => "are slow",

@@ -12,7 +12,7 @@ use crate::causes::conditions::impairment::Impairment;
 
 impl Claim<'_> {
     /// Returns whether a fault that has had an effect impairs `node` in this way at `at`.
-    pub fn is_impaired(&self, node: Address, impairment: Impairment, at: EventId) -> bool {
+    pub(crate) fn is_impaired(&self, node: Address, impairment: Impairment, at: EventId) -> bool {
         let has = |is_cause: &dyn Fn(&P) -> bool| {
             self.trace.primitives(at).filter(|it| is_cause(it)).any(|it| {
                 let (one, other) = it.groups();
@@ -76,11 +76,11 @@ impl Claim<'_> {
             }
     }
 
-    pub fn all_stay(&self, nodes: &[(Impairment, Address)]) -> bool {
+    pub(crate) fn all_stay(&self, nodes: &[(Impairment, Address)]) -> bool {
         nodes.iter().all(|(impairment, node)| self.stays(*node, *impairment))
     }
 
-    pub fn is(&self, impairment: Option<Impairment>) -> bool {
+    pub(crate) fn is(&self, impairment: Option<Impairment>) -> bool {
         impairment.is_none_or(|impairment| self.stays(self.node, impairment))
     }
 
@@ -109,7 +109,7 @@ impl Claim<'_> {
         self.trace.nodes().filter(is_blocked).collect()
     }
 
-    pub fn quorum_is_lost(
+    pub(crate) fn quorum_is_lost(
         &self,
         reachable: usize,
         needed: usize,
@@ -120,14 +120,14 @@ impl Claim<'_> {
             && self.group_sizes(&self.blocked_nodes()).iter().all(|it| it.1 <= reachable.max(1))
     }
 
-    pub fn quorum_needs(&self, impaired: &[(Impairment, Address)], needed: usize) -> bool {
+    pub(crate) fn quorum_needs(&self, impaired: &[(Impairment, Address)], needed: usize) -> bool {
         let excluded: Vec<Address> =
             impaired.iter().map(|it| it.1).chain(self.blocked_nodes()).collect();
         self.all_stay(impaired)
             && self.group_sizes(&excluded).iter().all(|(_, size)| *size < needed)
     }
 
-    pub fn quorum_needs_link(
+    pub(crate) fn quorum_needs_link(
         &self,
         ends: (&[Address], &[Address]),
         is_lossy: bool,
@@ -151,14 +151,19 @@ impl Claim<'_> {
         self.ends().iter().all(|at| self.trace.role(self.node, *at).is_some_and(|it| it.0 == role))
     }
 
-    pub fn is_in_minority(&self, role: Option<Role>, reachable: usize, needed: usize) -> bool {
+    pub(crate) fn is_in_minority(
+        &self,
+        role: Option<Role>,
+        reachable: usize,
+        needed: usize,
+    ) -> bool {
         let mut sizes = self.group_sizes(&self.blocked_nodes()).into_iter();
         reachable < needed
             && role.is_none_or(|role| self.keeps_role(role))
             && sizes.all(|(node, size)| node != self.node || size <= reachable)
     }
 
-    pub fn are_too_many(&self, faulty: &[Address], tolerated: usize) -> bool {
+    pub(crate) fn are_too_many(&self, faulty: &[Address], tolerated: usize) -> bool {
         use Impairment::{Byzantine, DiskBlocked, Down, Partitioned, Paused};
         let is_faulty = |node: &Address| {
             let is = |it: &Impairment, at: &EventId| self.is_impaired(*node, *it, *at);
@@ -170,13 +175,13 @@ impl Claim<'_> {
             && faulty.iter().all(is_faulty)
     }
 
-    pub fn majorities_can_miss(&self, own: &[Address], other: &[Address]) -> bool {
+    pub(crate) fn majorities_can_miss(&self, own: &[Address], other: &[Address]) -> bool {
         let has_led = |node| self.trace.roles(node, self.record.id).any(|it| it.0 == Role::Leader);
         let all = own.iter().chain(other).collect::<BTreeSet<_>>().len();
         has_led(self.node) && has_led(self.peer) && own.len() / 2 + other.len() / 2 + 2 <= all
     }
 
-    pub fn campaigns_although_removed(&self) -> bool {
+    pub(crate) fn campaigns_although_removed(&self) -> bool {
         let number = self.node.index() as u64 + 1;
         let is_removed = self.trace.all_notes(self.record.id).any(|(_, note)| {
             matches!(note, ProtocolEvent::Other(did, [node, _])
@@ -188,7 +193,7 @@ impl Claim<'_> {
             && (is_removed || was_outside)
     }
 
-    pub fn role_is_impaired(&self, role: Role, impairment: Impairment) -> bool {
+    pub(crate) fn role_is_impaired(&self, role: Role, impairment: Impairment) -> bool {
         let is_permanent = matches!(role, Role::Coordinator | Role::Member);
         let others_begin = self.trace.between(self.period.clone()).iter().any(|it| {
             matches!(it.what, EventKind::Noted(ProtocolEvent::TransactionBegan { .. }))
@@ -200,7 +205,7 @@ impl Claim<'_> {
             && if is_permanent { has_role || role == Role::Member } else { self.keeps_role(role) }
     }
 
-    pub fn crashes(&self) -> bool {
+    pub(crate) fn crashes(&self) -> bool {
         self.is_at(self.node) && self.record.what == EventKind::StateChanged(ProcessState::Down)
     }
 
@@ -213,7 +218,7 @@ impl Claim<'_> {
         })
     }
 
-    pub fn is_heard_and_kept(&self, is_temporary: bool) -> bool {
+    pub(crate) fn is_heard_and_kept(&self, is_temporary: bool) -> bool {
         let led = |node| {
             self.trace
                 .roles(node, self.record.id)
@@ -232,7 +237,7 @@ impl Claim<'_> {
             && (is_temporary || !self.is_replaced_while_impaired())
     }
 
-    pub fn is_elected(&self, role: Role, epoch: u64, voters: &[Address]) -> bool {
+    pub(crate) fn is_elected(&self, role: Role, epoch: u64, voters: &[Address]) -> bool {
         let vote = ProtocolEvent::Voted { epoch, candidate: self.node };
         let has_led = || self.trace.roles(self.peer, self.record.id).any(|it| it.0 == role);
         self.note_by(self.node) == Some(&ProtocolEvent::Role { role, epoch })
@@ -251,7 +256,7 @@ impl Claim<'_> {
         })
     }
 
-    pub fn serves_when_deposed(&self, role: (Role, u64), successor_epoch: u64) -> bool {
+    pub(crate) fn serves_when_deposed(&self, role: (Role, u64), successor_epoch: u64) -> bool {
         let sent = self.trace.cause(self.record).and_then(|delivered| self.trace.cause(delivered));
         let is_result = matches!(
             self.record.what,

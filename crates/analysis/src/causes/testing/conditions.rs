@@ -26,21 +26,21 @@ pub(super) struct Claim<'a> {
 
 impl Claim<'_> {
     /// Returns the protocol event of the record, if `who` reported it.
-    pub fn note_by(&self, who: Address) -> Option<&ProtocolEvent> {
+    pub(crate) fn note_by(&self, who: Address) -> Option<&ProtocolEvent> {
         let EventKind::Noted(note) = &self.record.what else { return None };
         (self.record.who == Some(who)).then_some(note)
     }
 
-    pub fn cause(&self) -> Option<&EventKind> {
+    pub(crate) fn cause(&self) -> Option<&EventKind> {
         self.trace.cause(self.record).map(|cause| &cause.what)
     }
 
-    pub fn is_at(&self, who: Address) -> bool {
+    pub(crate) fn is_at(&self, who: Address) -> bool {
         self.record.who == Some(who)
     }
 
     /// Returns the first and the last record of a state, or twice that of an event.
-    pub fn ends(&self) -> [EventId; 2] {
+    pub(crate) fn ends(&self) -> [EventId; 2] {
         [self.record.id, EventId(self.period.end.0.saturating_sub(1)).max(self.record.id)]
     }
 

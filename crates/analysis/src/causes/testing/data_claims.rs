@@ -12,7 +12,7 @@ use faultlab_sim::{
 use super::conditions::Claim;
 
 impl Claim<'_> {
-    pub fn is_late_write(&self, epoch: u64, is_after_pause: bool) -> bool {
+    pub(crate) fn is_late_write(&self, epoch: u64, is_after_pause: bool) -> bool {
         let sent = self.trace.cause(self.record).expect("it was sent");
         let was_paused = |it: &Record| {
             it.who == sent.who && it.what == EventKind::StateChanged(ProcessState::Paused)
@@ -27,11 +27,11 @@ impl Claim<'_> {
             && (!is_after_pause || self.trace.until(sent.id).iter().any(was_paused))
     }
 
-    pub fn loses_writes(&self) -> bool {
+    pub(crate) fn loses_writes(&self) -> bool {
         self.is_at(self.node) && matches!(self.record.what, EventKind::Forgot { writes: 1.. })
     }
 
-    pub fn crashes_on_full_disk(&self) -> bool {
+    pub(crate) fn crashes_on_full_disk(&self) -> bool {
         self.note_by(self.node).is_some()
             && self.trace.primitives(self.record.id).any(|it| {
                 matches!(it, FaultPrimitive::Write { node, fault: DiskFault::Full }
@@ -39,7 +39,7 @@ impl Claim<'_> {
             })
     }
 
-    pub fn votes_after_disk_loss(&self, epoch: u64) -> bool {
+    pub(crate) fn votes_after_disk_loss(&self, epoch: u64) -> bool {
         let own = self.trace.until(self.record.id).iter().filter(|it| it.who == Some(self.node));
         let mut after_loss =
             own.skip_while(|it| !matches!(it.what, EventKind::Forgot { writes: 1.. }));
@@ -48,13 +48,13 @@ impl Claim<'_> {
         })
     }
 
-    pub fn clock_jumps(&self, step: i64) -> bool {
+    pub(crate) fn clock_jumps(&self, step: i64) -> bool {
         let EventKind::PrimitiveApplied { primitive, .. } = &self.record.what else { return false };
         matches!(&**primitive, FaultPrimitive::Clock { node, step_us, .. }
             if node.members().contains(&self.node) && *step_us == step)
     }
 
-    pub fn clock_drifts(&self, drift: i32) -> bool {
+    pub(crate) fn clock_drifts(&self, drift: i32) -> bool {
         self.ends().into_iter().all(|at| {
             self.trace.primitives(at).any(|it| {
                 matches!(it, FaultPrimitive::Clock { node, drift_ppm, .. }
@@ -63,7 +63,7 @@ impl Claim<'_> {
         })
     }
 
-    pub fn overruns_lease(&self) -> bool {
+    pub(crate) fn overruns_lease(&self) -> bool {
         let past = self.trace.until(self.record.id);
         let has_clock_fault = past.iter().any(|record| {
             let EventKind::PrimitiveApplied { primitive, .. } = &record.what else { return false };
@@ -82,7 +82,7 @@ impl Claim<'_> {
             && last_primary.is_some_and(|record| record.who != Some(self.node))
     }
 
-    pub fn answers_read(
+    pub(crate) fn answers_read(
         &self,
         read: Request,
         key: u64,
@@ -99,7 +99,7 @@ impl Claim<'_> {
     }
 
     /// Returns the timestamps with which nodes have stored the value of a write.
-    pub fn reads_unfinished(&self, write: Request, read: Request) -> bool {
+    pub(crate) fn reads_unfinished(&self, write: Request, read: Request) -> bool {
         let [write, read] = [write, read].map(|id| self.trace.requests[&id]);
         read.outcome == Some(Outcome::Read(write.value()))
             && read.ended.is_some_and(|it| it.1 == self.record.id)
@@ -117,7 +117,7 @@ impl Claim<'_> {
         stored.collect()
     }
 
-    pub fn timestamps_are_reversed(&self, newer: Request, older: Request) -> bool {
+    pub(crate) fn timestamps_are_reversed(&self, newer: Request, older: Request) -> bool {
         let [new, old] = [newer, older].map(|id| self.trace.requests[&id]);
         // A write with a lower timestamp may never be stored.
         old.precedes(&new)
@@ -126,7 +126,7 @@ impl Claim<'_> {
                 || self.arrives_twice(newer, true))
     }
 
-    pub fn arrives_twice(&self, write: Request, is_restamped: bool) -> bool {
+    pub(crate) fn arrives_twice(&self, write: Request, is_restamped: bool) -> bool {
         let slots = self.trace.all_notes(self.record.id).filter_map(|(_, note)| match note {
             ProtocolEvent::Decided { slot, entry }
                 if CallId::of_key(entry.value) == Some(write) =>
@@ -142,7 +142,7 @@ impl Claim<'_> {
         if is_restamped { arrivals.count() > 1 } else { slots.collect::<BTreeSet<_>>().len() > 1 }
     }
 
-    pub fn ends_transaction(&self, request: Request, is_commit: bool) -> bool {
+    pub(crate) fn ends_transaction(&self, request: Request, is_commit: bool) -> bool {
         let note = self.note_by(self.node);
         matches!(note, Some(ProtocolEvent::TransactionEnded { transaction, commit })
             if (transaction.client, transaction.serial) == request && *commit == is_commit)

@@ -37,7 +37,7 @@ pub(super) fn is_attempt_of(record: &Record, (client, serial): Request) -> bool 
 
 impl Claim<'_> {
     /// Iterates over the records of the `span` before this one, newest first.
-    pub fn recent(&self, span: Span) -> impl Iterator<Item = &Record> {
+    pub(crate) fn recent(&self, span: Span) -> impl Iterator<Item = &Record> {
         let earlier = self.trace.until(self.record.id).iter().rev();
         earlier.take_while(move |it| self.record.at.since(it.at) <= span)
     }
@@ -47,13 +47,13 @@ impl Claim<'_> {
         causes.any(|cause| matches!(cause, EventKind::PrimitiveApplied { primitive, .. } if is_cause(primitive)))
     }
 
-    pub fn is_dropped(&self, reason: DropReason) -> bool {
+    pub(crate) fn is_dropped(&self, reason: DropReason) -> bool {
         matches!(self.record.what, EventKind::Dropped { from, detail, why }
             if (from, detail.kind.name, why) == (self.node, self.label, reason))
             && self.is_at(self.peer)
     }
 
-    pub fn is_lost_for(&self, request: Request, reason: DropReason) -> bool {
+    pub(crate) fn is_lost_for(&self, request: Request, reason: DropReason) -> bool {
         let EventKind::Dropped { detail, .. } = self.record.what else { return false };
         let value = self.trace.requests[&request].value();
         let names = |field: &u64| Some(*field) == value || CallId::of_key(*field) == Some(request);
@@ -64,7 +64,7 @@ impl Claim<'_> {
                 || causes.take(4).any(|it| is_attempt_of(it, request)))
     }
 
-    pub fn has_no_heartbeat_under_way(&self) -> bool {
+    pub(crate) fn has_no_heartbeat_under_way(&self) -> bool {
         let is_heartbeat = |it| MessageFacts::of(it, None).purpose == Purpose::Heartbeat;
         let mut earlier = self.trace.until(self.record.id).iter().rev();
         let last = earlier.find(|it| sent(it, self.node, self.peer).is_some_and(is_heartbeat));
@@ -73,7 +73,7 @@ impl Claim<'_> {
         self.is_at(self.peer) && last.is_some_and(|it| self.trace.effects(it.id).any(arrives))
     }
 
-    pub fn has_timed_out_meanwhile(&self) -> bool {
+    pub(crate) fn has_timed_out_meanwhile(&self) -> bool {
         let start =
             self.trace.cause(self.record).filter(|it| sent(it, self.peer, self.node).is_some());
         start.is_some_and(|start| {
@@ -83,7 +83,7 @@ impl Claim<'_> {
         })
     }
 
-    pub fn is_delayed(&self, normal: Span) -> bool {
+    pub(crate) fn is_delayed(&self, normal: Span) -> bool {
         let start =
             self.trace.cause(self.record).filter(|it| sent(it, self.node, self.peer).is_some());
         matches!(self.record.what, EventKind::Delivered { .. })
@@ -91,7 +91,7 @@ impl Claim<'_> {
             && self.size > normal.0
     }
 
-    pub fn is_falsified(&self, lie: Option<LieKind>) -> bool {
+    pub(crate) fn is_falsified(&self, lie: Option<LieKind>) -> bool {
         sent(self.record, self.node, self.peer).is_some()
             && self.cites(|it| match it {
                 P::Lie { lie: Lie::Forge { kind, .. }, .. } => lie == Some(*kind),
@@ -99,7 +99,7 @@ impl Claim<'_> {
             })
     }
 
-    pub fn equivocates(&self, position: &[(&str, u64)], recipients: [Address; 2]) -> bool {
+    pub(crate) fn equivocates(&self, position: &[(&str, u64)], recipients: [Address; 2]) -> bool {
         let [one, other] = recipients.map(|to| {
             let all =
                 self.trace.until(self.record.id).iter().filter_map(|it| sent(it, self.node, to));
@@ -111,13 +111,13 @@ impl Claim<'_> {
         one.iter().any(|a| other.iter().any(|b| a != b))
     }
 
-    pub fn bit_flips(&self, site: CorruptionSite) -> bool {
+    pub(crate) fn bit_flips(&self, site: CorruptionSite) -> bool {
         self.is_at(self.node)
             && (self.record.what == EventKind::Corrupted { site }
                 || self.cites(|it| matches!(it, P::Corrupt { site: spot, .. } if *spot == site)))
     }
 
-    pub fn attempt_has(&self, (fate, nodes): &(AttemptOutcome, BTreeSet<Address>)) -> bool {
+    pub(crate) fn attempt_has(&self, (fate, nodes): &(AttemptOutcome, BTreeSet<Address>)) -> bool {
         let (to, serial) = match self.record.what {
             EventKind::Sent { to, detail } if detail.kind == &CALL => (to, detail.values[0]),
             EventKind::Call(CallEvent::Failed { why, .. }) => {
@@ -171,7 +171,7 @@ impl Claim<'_> {
             }
     }
 
-    pub fn reads_failed_write(&self) -> bool {
+    pub(crate) fn reads_failed_write(&self) -> bool {
         faultlab_protocols::oracles::finding_facts::value(self.record) == Some(self.size)
             && self
                 .trace
@@ -180,7 +180,12 @@ impl Claim<'_> {
                 .any(|it| it.is_unanswered() && it.value() == Some(self.size))
     }
 
-    pub fn times_out(&self, timeout: Span, impairment: Option<Impairment>, is_cut: bool) -> bool {
+    pub(crate) fn times_out(
+        &self,
+        timeout: Span,
+        impairment: Option<Impairment>,
+        is_cut: bool,
+    ) -> bool {
         let is_timeout = matches!(self.record.what, EventKind::Call(CallEvent::Failed { instance, why, .. })
             if instance == Some(self.node) && matches!(why, CallFailure::Timeout | CallFailure::Deadline));
         // The wait for a connection counts towards the timeout, and a paused caller notices late.
@@ -203,7 +208,7 @@ impl Claim<'_> {
                     .any(|it| is_impaired(*it, Impairment::Partitioned)))
     }
 
-    pub fn responds_slowly(&self, normal: Span, impairment: Option<Impairment>) -> bool {
+    pub(crate) fn responds_slowly(&self, normal: Span, impairment: Option<Impairment>) -> bool {
         let start = self
             .recent(Span(self.size))
             .filter(|it| sent(it, self.peer, self.node).is_some())
@@ -218,7 +223,7 @@ impl Claim<'_> {
             })
     }
 
-    pub fn load_rises(&self, normal: u64) -> bool {
+    pub(crate) fn load_rises(&self, normal: u64) -> bool {
         let graph = self.trace.scenario.service_graph();
         let service = |who| graph.as_ref().and_then(|it| it.index_of(who));
         let is_attempt = |it: &&Record| match (&it.what, it.who) {
@@ -243,7 +248,7 @@ impl Claim<'_> {
     }
 
     /// Counts again what the node was sent, and got through, in the second before this record.
-    pub fn falls_behind(&self, bottleneck: Bottleneck) -> bool {
+    pub(crate) fn falls_behind(&self, bottleneck: Bottleneck) -> bool {
         let second = |at: Instant| at.0 / 1_000_000;
         let then =
             self.recent(Span::secs(2)).filter(|it| second(it.at) + 1 == second(self.record.at));
@@ -294,7 +299,7 @@ impl Claim<'_> {
         handled == done && handled < arrived && arrived <= sent && sent <= arrived + lost
     }
 
-    pub fn is_retry(&self) -> bool {
+    pub(crate) fn is_retry(&self) -> bool {
         self.is_at(self.node)
             && matches!(
                 self.record.what,
@@ -303,7 +308,7 @@ impl Claim<'_> {
             )
     }
 
-    pub fn breaker_opens(&self) -> bool {
+    pub(crate) fn breaker_opens(&self) -> bool {
         self.is_at(self.node)
             && matches!(
                 self.record.what,

@@ -84,7 +84,7 @@ impl Trace {
         Trace::of_inputs(session, inputs, end, TraceLevel::Everything)
     }
 
-    pub fn of_inputs(
+    pub(crate) fn of_inputs(
         session: &Session,
         inputs: Vec<TimedInput>,
         end: Instant,
@@ -160,7 +160,7 @@ impl Trace {
         }
     }
 
-    pub fn get(&self, id: EventId) -> &Record {
+    pub(crate) fn get(&self, id: EventId) -> &Record {
         &self.records[id.0 as usize]
     }
 
@@ -181,7 +181,7 @@ impl Trace {
         self.effects.get(&id).into_iter().flatten().map(|id| self.get(*id))
     }
 
-    pub fn nodes(&self) -> impl Iterator<Item = Address> {
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = Address> {
         (1..=self.scenario.nodes).map(Address::Node)
     }
 
@@ -191,7 +191,7 @@ impl Trace {
     }
 
     /// Iterates over a node's protocol events up to and including `at`.
-    pub fn notes(
+    pub(crate) fn notes(
         &self,
         node: Address,
         at: EventId,
@@ -209,11 +209,11 @@ impl Trace {
         self.nodes().flat_map(move |node| self.notes(node, at))
     }
 
-    pub fn life(&self, node: Address, at: EventId) -> ProcessState {
+    pub(crate) fn life(&self, node: Address, at: EventId) -> ProcessState {
         latest(self.lives.get(&node), at).unwrap_or(ProcessState::Up)
     }
 
-    pub fn is_overloaded(&self, node: Address, at: EventId) -> bool {
+    pub(crate) fn is_overloaded(&self, node: Address, at: EventId) -> bool {
         let mut notes = self.notes(node, at);
         let latest = notes.rfind(|it| {
             matches!(it.1, ProtocolEvent::Overloaded { .. } | ProtocolEvent::OverloadCleared)
@@ -223,7 +223,7 @@ impl Trace {
         })
     }
 
-    pub fn has_crashed(&self, node: Address, after: EventId, until: EventId) -> bool {
+    pub(crate) fn has_crashed(&self, node: Address, after: EventId, until: EventId) -> bool {
         let mut lives = self.lives.get(&node).into_iter().flatten();
         lives.any(|(id, life)| *life == ProcessState::Down && after < *id && *id <= until)
     }
@@ -249,7 +249,7 @@ impl Trace {
     }
 
     /// Iterates over the primitives in force at `at`, without those of faults that are dormant.
-    pub fn primitives(&self, at: EventId) -> impl Iterator<Item = &FaultPrimitive> {
+    pub(crate) fn primitives(&self, at: EventId) -> impl Iterator<Item = &FaultPrimitive> {
         let is_past = move |event: Option<&EventId>| event.is_some_and(|id| *id <= at);
         let active = self.applied().filter(move |(record, fault, _)| {
             record.id <= at
@@ -281,7 +281,7 @@ impl Trace {
 
     /// Returns the (sender, receiver) of every message between nodes that was both sent and
     /// delivered in a period.
-    pub fn working_links(&self, period: Range<EventId>) -> BTreeSet<(Address, Address)> {
+    pub(crate) fn working_links(&self, period: Range<EventId>) -> BTreeSet<(Address, Address)> {
         let links = self.between(period.clone()).iter().filter_map(|record| match record.what {
             EventKind::Delivered { from: from @ Address::Node(_), .. } => {
                 let to = record.who.filter(|to| to.is_node() && *to != from)?;

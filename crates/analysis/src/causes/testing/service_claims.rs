@@ -54,7 +54,7 @@ impl Claim<'_> {
             if instance == Some(self.node))
     }
 
-    pub fn is_still_waiting(&self, outer: Span, inner: Span) -> bool {
+    pub(crate) fn is_still_waiting(&self, outer: Span, inner: Span) -> bool {
         let graph = self.trace.scenario.service_graph().expect("a service graph");
         let timeout = |from, to| {
             graph
@@ -67,30 +67,30 @@ impl Claim<'_> {
             && self.count_calls_to_peer() > 0
     }
 
-    pub fn responds_too_late(&self) -> bool {
+    pub(crate) fn responds_too_late(&self) -> bool {
         let gave_up = |it: &Record| self.is_failed_call(it) && it.who == self.record.who;
         matches!(self.record.what, EventKind::Delivered { from, .. } if from == self.node)
             && self.recent(Span(self.size)).any(gave_up)
     }
 
-    pub fn workers_wait(&self, workers: u32) -> bool {
+    pub(crate) fn workers_wait(&self, workers: u32) -> bool {
         self.count_calls_to_peer() * 2 > workers as usize
     }
 
-    pub fn call_fails(&self, reason: CallFailure) -> bool {
+    pub(crate) fn call_fails(&self, reason: CallFailure) -> bool {
         matches!(self.record.what, EventKind::Call(CallEvent::Failed { service, instance, why })
             if why == reason && instance.unwrap_or(service) == self.node)
             && self.is_at(self.peer)
     }
 
-    pub fn has_more_requests_than_workers(&self) -> bool {
+    pub(crate) fn has_more_requests_than_workers(&self) -> bool {
         let graph = self.trace.scenario.service_graph().expect("a service graph");
         let inbound = self.unanswered_calls().iter().filter(|it| it.1 == self.node).count();
         graph.service_of(self.node).is_some_and(|service| inbound > service.spec.workers as usize)
             && self.trace.life(self.node, self.record.id) == ProcessState::Up
     }
 
-    pub fn gets_its_share(&self) -> bool {
+    pub(crate) fn gets_its_share(&self) -> bool {
         let graph = self.trace.scenario.service_graph().expect("a service graph");
         // Neither a monitor's probes nor an instance's own health checks pass the load balancer.
         let records = self.trace.until(self.record.id).iter();
@@ -110,7 +110,7 @@ impl Claim<'_> {
         callees.windows(200).any(|calls| percent(calls) >= self.size)
     }
 
-    pub fn skips_dependency(&self, has_fallback: bool) -> bool {
+    pub(crate) fn skips_dependency(&self, has_fallback: bool) -> bool {
         self.is_at(self.node)
             && match self.record.what {
                 EventKind::Call(CallEvent::Skipped { service }) => {
@@ -123,7 +123,7 @@ impl Claim<'_> {
             }
     }
 
-    pub fn instance_changes(&self, event: InstanceEvent) -> bool {
+    pub(crate) fn instance_changes(&self, event: InstanceEvent) -> bool {
         // An instance that serves a request reports no failure to its caller.
         let serves = |it: &Record| {
             matches!(it.what, EventKind::Client(ClientReport::Saw(sample))
@@ -164,13 +164,13 @@ impl Claim<'_> {
         judgements.filter(|it| it.0 == self.node).map(|it| (it.1, it.2)).collect()
     }
 
-    pub fn is_in_rotation(&self) -> bool {
+    pub(crate) fn is_in_rotation(&self) -> bool {
         let is_in =
             |callers: BTreeMap<_, bool>| callers.is_empty() || callers.values().any(|it| *it);
         self.ends().into_iter().all(|at| is_in(self.rotations(at)))
     }
 
-    pub fn stays_in_rotation(&self, impairment: Impairment, stay: Stay) -> bool {
+    pub(crate) fn stays_in_rotation(&self, impairment: Impairment, stay: Stay) -> bool {
         let began_before = self.is_impaired(self.node, impairment, EventId(self.record.id.0 - 1));
         let end = self.trace.records.get(self.period.end.0 as usize);
         let is_removed = end.is_some_and(|end| self.rotations(end.id).values().any(|is_in| !is_in));
@@ -181,7 +181,7 @@ impl Claim<'_> {
         }
     }
 
-    pub fn is_reported_by_monitor(&self) -> bool {
+    pub(crate) fn is_reported_by_monitor(&self) -> bool {
         let mut earlier = self.trace.until(self.record.id).iter().rev();
         let latest = earlier.find_map(|record| match record.what {
             EventKind::Client(ClientReport::HealthChanged { node, healthy, .. })
@@ -194,7 +194,7 @@ impl Claim<'_> {
         matches!(self.peer, Address::Monitor(_)) && latest == Some(false)
     }
 
-    pub fn waits_for_pool(&self, connections: u32) -> bool {
+    pub(crate) fn waits_for_pool(&self, connections: u32) -> bool {
         let graph = self.trace.scenario.service_graph().expect("a service graph");
         let (caller, index) =
             graph.caller_and_dependency(self.node, self.peer).expect("a dependency");
@@ -209,7 +209,7 @@ impl Claim<'_> {
             && (need.hold_connection || self.count_calls_to_peer() >= connections as usize)
     }
 
-    pub fn is_out_of_rotation(&self, reason: ProbeFailure) -> bool {
+    pub(crate) fn is_out_of_rotation(&self, reason: ProbeFailure) -> bool {
         let has_failed = self.trace.until(self.record.id).iter().any(|it| {
             matches!(it.what, EventKind::Call(CallEvent::ProbeFailed { why, .. }) if why == reason)
                 && it.who == Some(self.node)

@@ -31,7 +31,7 @@ const VISITED_MAX: usize = 60_000;
 
 /// How strongly the trace links a fault to a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Strength {
+pub(crate) enum Strength {
     /// The causal path from the fault to the finding includes indirect causes, such as a delay.
     Weak,
     /// The causal path from the fault to the finding has only direct causes, such as a dropped
@@ -41,7 +41,7 @@ pub enum Strength {
 
 /// A candidate fault found in the trace.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Proposal {
+pub(crate) struct Proposal {
     pub fault: FaultId,
     pub strength: Strength,
     /// The record of the fault's first effect on the path to the finding.
@@ -61,7 +61,7 @@ struct Reached {
 
 /// The backward slice of a finding: the trace records and faults that causally precede it.
 #[derive(Clone, Debug, Default)]
-pub struct Slice {
+pub(crate) struct Slice {
     /// The candidate faults, those with the strongest evidence first. Ties go to the shorter causal
     /// path.
     pub proposals: Vec<Proposal>,
@@ -75,7 +75,7 @@ type Queues = [VecDeque<EventId>; INDIRECT_STEPS_MAX as usize + 1];
 impl Slice {
     /// Computes the backward slice of `finding`: the trace records and faults that causally precede
     /// it. The search stops at the oldest record that is still stored.
-    pub fn cut(memory: &dyn Memory, index: &Index, finding: &Finding) -> Slice {
+    pub(crate) fn cut(memory: &dyn Memory, index: &Index, finding: &Finding) -> Slice {
         let graph = CausalGraph { memory, index };
         let mut slice = Slice::default();
         let mut queues = Queues::default();
@@ -160,13 +160,13 @@ impl Slice {
 
     /// Returns whether trace record `id` is in the backward slice, that is, whether it causally
     /// precedes the finding.
-    pub fn contains(&self, id: EventId) -> bool {
+    pub(crate) fn contains(&self, id: EventId) -> bool {
         self.reached.contains_key(&id)
     }
 
     /// Returns how strongly the trace links `fault` to the finding, or `None` if it is not a
     /// candidate cause.
-    pub fn strength(&self, fault: FaultId) -> Option<Strength> {
+    pub(crate) fn strength(&self, fault: FaultId) -> Option<Strength> {
         let proposal = self.proposals.iter().find(|proposal| proposal.fault == fault)?;
         Some(proposal.strength)
     }

@@ -26,11 +26,11 @@ pub(super) struct Edge {
 }
 
 impl Edge {
-    pub const fn direct(cause: EventId) -> Edge {
+    pub(crate) const fn direct(cause: EventId) -> Edge {
         Edge { cause, is_indirect: false }
     }
 
-    pub const fn indirect(cause: EventId) -> Edge {
+    pub(crate) const fn indirect(cause: EventId) -> Edge {
         Edge { cause, is_indirect: true }
     }
 }
@@ -45,17 +45,17 @@ pub(super) struct CausalGraph<'a> {
 }
 
 impl<'a> CausalGraph<'a> {
-    pub fn record(self, id: EventId) -> Option<&'a Record> {
+    pub(crate) fn record(self, id: EventId) -> Option<&'a Record> {
         self.memory.record(id)
     }
 
     /// Returns whether a delay or an interruption is long enough to be blamed on a fault.
-    pub fn exceeds_normal_latency(self, duration: Span) -> bool {
+    pub(crate) fn exceeds_normal_latency(self, duration: Span) -> bool {
         duration > self.index.normal_latency_max
     }
 
     /// Returns the edges that the search follows from `record`.
-    pub fn causes_of(self, record: &Record) -> Edges {
+    pub(crate) fn causes_of(self, record: &Record) -> Edges {
         let mut edges = Edges::new();
         match &record.what {
             EventKind::Fired { timer } => self.add_timer_causes(record, timer, &mut edges),

@@ -10,7 +10,7 @@ use super::index::{Index, Memory, first_cause};
 
 /// Lists the nodes whose trace records the finding cites as evidence. If the finding is a safety
 /// violation and cites only client records, returns the node that responded to the client instead.
-pub fn evidence_nodes(memory: &dyn Memory, finding: &Finding) -> Vec<Address> {
+pub(crate) fn evidence_nodes(memory: &dyn Memory, finding: &Finding) -> Vec<Address> {
     let evidence = finding.evidence.iter().chain([&finding.event]);
     let addresses = evidence.filter_map(|id| memory.record(*id)?.who);
     let mut nodes: Vec<Address> = addresses.filter(|address| address.is_node()).collect();
@@ -33,7 +33,7 @@ fn responder(memory: &dyn Memory, client_record: EventId) -> Option<Address> {
 }
 
 /// Returns the number of writes that a node's disk had lost when it restarted, if any.
-pub fn writes_lost_at_boot(memory: &dyn Memory, boot: &Record) -> Option<u64> {
+pub(crate) fn writes_lost_at_boot(memory: &dyn Memory, boot: &Record) -> Option<u64> {
     let mut causes = boot.because.iter().filter_map(|cause| memory.record(cause.id()));
     causes.find_map(|cause| match cause.what {
         EventKind::Forgot { writes } => Some(writes),
@@ -43,7 +43,7 @@ pub fn writes_lost_at_boot(memory: &dyn Memory, boot: &Record) -> Option<u64> {
 
 /// Returns the trace record at which a node with a skewed clock timestamped a value involved in the
 /// finding. If there are several, returns the one with the highest version.
-pub fn skewed_timestamp_record(
+pub(crate) fn skewed_timestamp_record(
     memory: &dyn Memory,
     index: &Index,
     finding: &Finding,

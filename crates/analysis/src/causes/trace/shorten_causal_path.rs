@@ -15,11 +15,15 @@ use super::index::Memory;
 use crate::causes::chain::Named;
 
 /// Maximum number of trace records in a causal path shown to the user.
-pub const PATH_LENGTH_MAX: usize = 6;
+pub(crate) const PATH_LENGTH_MAX: usize = 6;
 
 /// Returns the causal path from the finding to one of the `blamed` faults, preferring direct causes
 /// and then shorter paths. If no fault is blamed, the path holds only the finding's own record.
-pub fn best_path(finding: &Finding, blamed: &[Named], proposals: &[Proposal]) -> Vec<EventId> {
+pub(crate) fn best_path(
+    finding: &Finding,
+    blamed: &[Named],
+    proposals: &[Proposal],
+) -> Vec<EventId> {
     let candidates = blamed
         .iter()
         .filter_map(|named| proposals.iter().find(|proposal| proposal.fault == named.fault));
@@ -49,7 +53,7 @@ pub fn best_path(finding: &Finding, blamed: &[Named], proposals: &[Proposal]) ->
 }
 
 /// Shortens a causal path to its two ends and the most informative trace records between them.
-pub fn shorten_path(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId> {
+pub(crate) fn shorten_path(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId> {
     let [first, between @ .., last] = path else { return path.to_vec() };
     let mut middle: Vec<&Record> = between.iter().filter_map(|id| memory.record(*id)).collect();
     middle.retain(|record| informativeness(record) != Informativeness::NotWorthShowing);
@@ -68,7 +72,7 @@ pub fn shorten_path(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId> {
 
 /// How informative a trace record is in a causal path shown to the user, from least to most.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Informativeness {
+pub(crate) enum Informativeness {
     NotWorthShowing,
     Delivery,
     ClientReportOrRecovery,
@@ -78,7 +82,7 @@ pub enum Informativeness {
     Loss,
 }
 
-pub fn informativeness(record: &Record) -> Informativeness {
+pub(crate) fn informativeness(record: &Record) -> Informativeness {
     match &record.what {
         EventKind::Dropped { .. } | EventKind::StateChanged(_) | EventKind::Forgot { .. } => {
             Informativeness::Loss

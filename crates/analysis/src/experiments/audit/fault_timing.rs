@@ -45,9 +45,9 @@ pub struct Schedule {
     /// judged.
     pub settling: Span,
     /// How long the fault lasts.
-    pub duration: Span,
+    pub(crate) duration: Span,
     /// How long the run continues after the fault ends.
-    pub recovery_period: Span,
+    pub(crate) recovery_period: Span,
     /// The original duration of the fault, if it was shortened to fit the event budget.
     pub shortened_from: Option<Span>,
 }

@@ -85,7 +85,7 @@ impl Fault {
 
     /// Converts the fault to a scenario's `FaultSpec`. The target is given by name, so that it
     /// stays valid if a fix adds instances to other services.
-    pub fn spec(self, layout: &ServiceGraph) -> FaultSpec {
+    pub(crate) fn spec(self, layout: &ServiceGraph) -> FaultSpec {
         let service = &layout.services[self.service];
         // A replica loss targets only the first instance, such as `db.1`. The service's own name
         // targets all of its instances.

@@ -165,7 +165,7 @@ impl Setting {
     }
 
     /// Returns whether the setting marks a dependency as optional.
-    pub const fn makes_optional(&self) -> bool {
+    pub(crate) const fn makes_optional(&self) -> bool {
         matches!(self, Setting::Call(_, CallValue::Optional))
     }
 

@@ -29,13 +29,13 @@ pub(super) struct Harm {
 impl Harm {
     /// Returns whether clearly more requests fail than under `other`: a tenth more, plus about 1%
     /// of all requests.
-    pub const fn loses_more_than(self, other: Harm) -> bool {
+    pub(crate) const fn loses_more_than(self, other: Harm) -> bool {
         // A failure rate of 1% in every group scores 10 overall, plus 10 for the worst group.
         const ONE_PERCENT_SCORE: u64 = 20;
         self.failed_score > other.failed_score * 11 / 10 + ONE_PERCENT_SCORE
     }
 
-    pub fn of(faulty: &ServiceLevels, healthy: &ServiceLevels) -> Harm {
+    pub(crate) fn of(faulty: &ServiceLevels, healthy: &ServiceLevels) -> Harm {
         let p99_increases = std::iter::zip(&faulty.levels, &healthy.levels)
             .filter_map(|(level, baseline)| Some(level.during.p99? - baseline.whole_run.p99?));
         Harm {

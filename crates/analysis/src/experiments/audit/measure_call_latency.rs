@@ -46,7 +46,7 @@ pub(super) struct CallTimer {
 
 impl CallTimer {
     /// Takes a latency sample if this trace record completes a call.
-    pub fn observe(&mut self, layout: &ServiceGraph, record: &Record) {
+    pub(crate) fn observe(&mut self, layout: &ServiceGraph, record: &Record) {
         let Some(caller) = record.who else { return };
         // A traffic source is a client, and reports the latency of each attempt itself.
         if let EventKind::Client(ClientReport::Saw(sample)) = &record.what
@@ -85,7 +85,7 @@ impl CallTimer {
         }
     }
 
-    pub fn finish(self) -> Latencies {
+    pub(crate) fn finish(self) -> Latencies {
         self.samples.into_iter().map(|(edge, samples)| (edge, Latency::of(samples))).collect()
     }
 }

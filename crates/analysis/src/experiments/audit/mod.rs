@@ -174,7 +174,7 @@ impl FaultResult {
     }
 
     /// Iterates over the fixes that were found: the main one, the containment and the replica fix.
-    pub fn fixes(&self) -> impl Iterator<Item = &Fix> {
+    pub(crate) fn fixes(&self) -> impl Iterator<Item = &Fix> {
         let main = self.search.as_ref().and_then(SearchResult::fix);
         [main, self.containment.as_ref(), self.replica_fix.as_ref()].into_iter().flatten()
     }

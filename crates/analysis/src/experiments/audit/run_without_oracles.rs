@@ -19,7 +19,7 @@ pub(super) struct Simulation {
 }
 
 impl Simulation {
-    pub fn new(scenario: &Scenario, seed: u64, level: TraceLevel) -> Simulation {
+    pub(crate) fn new(scenario: &Scenario, seed: u64, level: TraceLevel) -> Simulation {
         let mut sink = TraceSink::new(level);
         let driver = Driver::new(
             build_simulation::world(scenario, seed, &mut sink),
@@ -31,13 +31,13 @@ impl Simulation {
 
     /// Runs to the time `until`, or stops early at the limit on events for a replayable run.
     /// Returns whether it reached `until`.
-    pub fn advance_to(&mut self, until: Span) -> bool {
+    pub(crate) fn advance_to(&mut self, until: Span) -> bool {
         self.advance(until, REPLAY_STEPS_MAX, |_| ())
     }
 
     /// Like `advance_to`, but stops at a total of `events_max` events, and passes each trace record
     /// to `observe`.
-    pub fn advance(
+    pub(crate) fn advance(
         &mut self,
         until: Span,
         events_max: u64,
@@ -60,17 +60,17 @@ impl Simulation {
     }
 
     /// Returns the number of events simulated so far.
-    pub fn events(&self) -> u64 {
+    pub(crate) fn events(&self) -> u64 {
         self.driver.position().steps
     }
 
     /// Returns the mean number of events per simulated second.
-    pub fn events_per_second(&self) -> u64 {
+    pub(crate) fn events_per_second(&self) -> u64 {
         (self.events() * Span::secs(1).0).div_ceil(self.clock.0.max(1))
     }
 
     /// Measures the requests that started after the time `since`.
-    pub fn levels(&self, since: Span) -> ServiceLevels {
+    pub(crate) fn levels(&self, since: Span) -> ServiceLevels {
         self.recorder.levels_since(Instant(since.0), self.clock)
     }
 }

@@ -104,7 +104,7 @@ impl Candidates<'_> {
     /// Lists the candidate fixes, smallest first: single remedies, then pairs, then triples that
     /// include a timeout and a retry. Fixes that make the dependency optional come last, because
     /// users then get partial responses.
-    pub fn list(&self) -> Vec<Change> {
+    pub(crate) fn list(&self) -> Vec<Change> {
         let mut recipes = self.recipes();
         if self.loses_only_instance() {
             let second_instance = self.variants(Remedy::OneMoreReplica).concat();

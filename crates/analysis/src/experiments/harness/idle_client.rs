@@ -4,7 +4,7 @@ use faultlab_sim::{Client, ClientEvent, ClientOutbox};
 
 /// A client that sends no requests.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Silent;
+pub(crate) struct Silent;
 
 impl Client for Silent {
     fn boot(&mut self, _out: &mut ClientOutbox) {}

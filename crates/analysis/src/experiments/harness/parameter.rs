@@ -12,7 +12,7 @@ use serde::ser::{Serialize, SerializeMap, Serializer};
 
 /// Maximum number of values in a list parameter. Each value produces one row of results, so the
 /// limit keeps a typo from starting hours of runs.
-pub const ROWS_MAX: usize = 32;
+pub(crate) const ROWS_MAX: usize = 32;
 /// Maximum length of a value of `Kind::Name`.
 const NAME_LENGTH_MAX: usize = 40;
 
@@ -64,7 +64,7 @@ pub enum Kind {
 }
 
 /// An inclusive range of numbers.
-pub type Bounds = (f64, f64);
+pub(crate) type Bounds = (f64, f64);
 
 /// The parsed value of a parameter.
 #[derive(Clone, Debug, PartialEq)]
@@ -211,7 +211,10 @@ impl Settings {
     /// # Errors
     /// Fails if a setting is malformed, unknown, repeated or out of range. The message states what
     /// was expected.
-    pub fn read(parameters: &'static [Parameter], settings: &[String]) -> Result<Settings, String> {
+    pub(crate) fn read(
+        parameters: &'static [Parameter],
+        settings: &[String],
+    ) -> Result<Settings, String> {
         let mut values: Vec<_> = parameters
             .iter()
             .map(|parameter| (parameter.name, parameter.default_value()))
@@ -247,7 +250,7 @@ impl Settings {
     }
 
     /// Returns the value of an integer parameter.
-    pub fn whole(&self, name: &str) -> u64 {
+    pub(crate) fn whole(&self, name: &str) -> u64 {
         match self.get(name) {
             Value::Integer(integer) => *integer,
             _ => unreachable!("`{name}` is declared as a whole number"),
@@ -255,7 +258,7 @@ impl Settings {
     }
 
     /// Returns the value of a name parameter.
-    pub fn name(&self, name: &str) -> &str {
+    pub(crate) fn name(&self, name: &str) -> &str {
         match self.get(name) {
             Value::Name(text) => text,
             _ => unreachable!("`{name}` is declared as a name"),
@@ -264,7 +267,7 @@ impl Settings {
 
     /// Returns the value of a numeric parameter, or `None` if it is a `Kind::WordOr` parameter that
     /// is set to its keyword.
-    pub fn number(&self, name: &str) -> Option<f64> {
+    pub(crate) fn number(&self, name: &str) -> Option<f64> {
         match self.get(name) {
             Value::Number(number) => Some(*number),
             Value::Keyword(_) => None,
@@ -273,22 +276,22 @@ impl Settings {
     }
 
     /// Returns the value of a `Kind::Number` parameter.
-    pub fn float(&self, name: &str) -> f64 {
+    pub(crate) fn float(&self, name: &str) -> f64 {
         self.number(name).expect("a `Kind::Number` has no keyword")
     }
 
     /// Returns the value of a `Kind::Number` parameter that is given in milliseconds.
-    pub fn millis(&self, name: &str) -> Span {
+    pub(crate) fn millis(&self, name: &str) -> Span {
         from_millis(self.float(name))
     }
 
     /// Returns the value of a `Kind::Number` parameter that is given in seconds.
-    pub fn seconds(&self, name: &str) -> Span {
+    pub(crate) fn seconds(&self, name: &str) -> Span {
         from_seconds(self.float(name))
     }
 
     /// Returns the ranges of a range parameter. Never empty.
-    pub fn ranges(&self, name: &str) -> &[Bounds] {
+    pub(crate) fn ranges(&self, name: &str) -> &[Bounds] {
         match self.get(name) {
             Value::Ranges(ranges) => ranges,
             _ => unreachable!("`{name}` is declared as a range"),
@@ -296,7 +299,7 @@ impl Settings {
     }
 
     /// Returns the values of a number-list parameter. Never empty.
-    pub fn numbers(&self, name: &str) -> &[f64] {
+    pub(crate) fn numbers(&self, name: &str) -> &[f64] {
         match self.get(name) {
             Value::Numbers(numbers) => numbers,
             _ => unreachable!("`{name}` is declared as a list of numbers"),
@@ -304,7 +307,7 @@ impl Settings {
     }
 
     /// Returns the values of an integer-list parameter. Never empty.
-    pub fn wholes(&self, name: &str) -> &[u64] {
+    pub(crate) fn wholes(&self, name: &str) -> &[u64] {
         match self.get(name) {
             Value::Integers(integers) => integers,
             _ => unreachable!("`{name}` is declared as a list of whole numbers"),
@@ -312,7 +315,7 @@ impl Settings {
     }
 
     /// Returns whether a parameter has its default value.
-    pub fn is_default(&self, parameter: &Parameter) -> bool {
+    pub(crate) fn is_default(&self, parameter: &Parameter) -> bool {
         parameter.kind.read(parameter.default).as_ref() == Some(self.get(parameter.name))
     }
 }
@@ -342,17 +345,17 @@ fn parameter_index(parameters: &[Parameter], name: &str) -> Result<usize, String
 }
 
 /// Converts milliseconds to a duration, rounded to a microsecond.
-pub fn from_millis(millis: f64) -> Span {
+pub(crate) fn from_millis(millis: f64) -> Span {
     Span(libm::round(millis * 1e3) as u64)
 }
 
 /// Converts seconds to a duration, rounded to a microsecond.
-pub fn from_seconds(seconds: f64) -> Span {
+pub(crate) fn from_seconds(seconds: f64) -> Span {
     Span(libm::round(seconds * 1e6) as u64)
 }
 
 /// Formats ranges in setting syntax: `150..300`, or `150` if both ends are equal.
-pub fn written(ranges: &[Bounds]) -> String {
+pub(crate) fn written(ranges: &[Bounds]) -> String {
     ranges
         .iter()
         .map(|(low, high)| if low < high { format!("{low}..{high}") } else { low.to_string() })

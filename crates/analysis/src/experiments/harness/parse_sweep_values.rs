@@ -20,7 +20,7 @@ use faultlab_support::english;
 /// Maximum number of steps in a range that has no explicit step.
 const DEFAULT_STEPS_MAX: i64 = 12;
 /// Maximum number of values in a sweep.
-pub const VALUES_MAX: usize = 200;
+pub(crate) const VALUES_MAX: usize = 200;
 /// Fixed-point scale: numbers are stored in millionths, and durations in microseconds.
 const SCALE: i64 = 1_000_000;
 /// The largest power of ten that is tried as a step, or as a precision to round to.
@@ -28,7 +28,7 @@ const EXPONENT_MAX: u32 = 12;
 
 /// A duration, or a number with an optional unit suffix such as `200/s`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Value {
+pub(crate) struct Value {
     /// The number in millionths, or the duration in microseconds.
     amount: i64,
     /// The suffix after the number. `None` for a duration, which formats its own unit.
@@ -55,7 +55,7 @@ impl Value {
 
     /// Returns a round value about halfway between `self` and `other`, for bisection. Returns
     /// `None` if the predicate `fits` accepts no such value.
-    pub fn between(&self, other: &Value, fits: impl Fn(&Value) -> bool) -> Option<Value> {
+    pub(crate) fn between(&self, other: &Value, fits: impl Fn(&Value) -> bool) -> Option<Value> {
         let low = self.amount.min(other.amount);
         let high = self.amount.max(other.amount);
         let width = high - low;
@@ -92,7 +92,7 @@ impl std::fmt::Display for Value {
 }
 
 /// One value of a sweep: its text, and its parsed form if it is numeric.
-pub type Tried = (String, Option<Value>);
+pub(crate) type Tried = (String, Option<Value>);
 
 /// Parses the values that a sweep tries for a setting: `5..40`, `5..40 step 5`, `100ms..500ms` or
 /// `5, 10, 20`. `fits` tells whether the setting accepts a value. A range without a step gets one
@@ -100,7 +100,7 @@ pub type Tried = (String, Option<Value>);
 ///
 /// # Errors
 /// Fails if the text yields fewer than two values or more than `VALUES_MAX`.
-pub fn values(text: &str, fits: impl Fn(&str) -> bool) -> Result<Vec<Tried>, Wording> {
+pub(crate) fn values(text: &str, fits: impl Fn(&str) -> bool) -> Result<Vec<Tried>, Wording> {
     let mut values = Vec::new();
     for item in overrides::settings(text).map(str::trim) {
         // For a setting that takes a range, `150-300ms, 200-400ms` is a list of two values.

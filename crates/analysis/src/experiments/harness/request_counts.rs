@@ -6,7 +6,7 @@ use faultlab_sim::{Instant, Span};
 
 /// The numbers of requests that failed or missed the latency SLO.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct BadRequestCounts {
+pub(crate) struct BadRequestCounts {
     /// Requests that were rejected, or on which the client gave up.
     pub failed: u64,
     /// Requests that succeeded late, or were overdue at the end of the run.
@@ -16,7 +16,7 @@ pub struct BadRequestCounts {
 impl BadRequestCounts {
     /// Counts a request that ended at the time `ended`, if it was slow or failed. `contract` holds
     /// the rules that decide this, such as the latency SLO.
-    pub fn add(&mut self, request: &Operation, ended: Instant, contract: Contract) {
+    pub(crate) fn add(&mut self, request: &Operation, ended: Instant, contract: Contract) {
         let status = contract.status_of(request, ended);
         if status == Status::Slow {
             self.slow += 1;
@@ -27,7 +27,7 @@ impl BadRequestCounts {
 
     /// Counts a request that is still in flight when the run ends as slow, if it has already
     /// exceeded the latency SLO.
-    pub fn add_in_flight(&mut self, request: &Operation, end: Instant, slo: Span) {
+    pub(crate) fn add_in_flight(&mut self, request: &Operation, end: Instant, slo: Span) {
         if end.since(request.called_at) > slo {
             self.slow += 1;
         }

@@ -7,7 +7,7 @@ use faultlab_sim::{
 };
 
 /// Validates a scenario that was built from the user's settings. The error is shown to the user.
-pub fn validate(scenario: &Scenario) -> Result<(), String> {
+pub(crate) fn validate(scenario: &Scenario) -> Result<(), String> {
     match scenario.check() {
         Ok(()) => Ok(()),
         Err(problem) => Err(format!("{}; expected {}", problem.message, problem.expected)),
@@ -15,7 +15,7 @@ pub fn validate(scenario: &Scenario) -> Result<(), String> {
 }
 
 /// Generates a random fault schedule, as entries for a scenario's list of faults.
-pub fn random_faults(seed: u64, fault_mix: &FaultMix) -> Vec<PlannedFault> {
+pub(crate) fn random_faults(seed: u64, fault_mix: &FaultMix) -> Vec<PlannedFault> {
     let numbered = storm(seed, fault_mix).into_iter().zip(1..);
     let faults = numbered.map(|(scheduled, number)| PlannedFault {
         id: format!("strike-{number}"),
@@ -27,11 +27,11 @@ pub fn random_faults(seed: u64, fault_mix: &FaultMix) -> Vec<PlannedFault> {
 }
 
 /// Returns the simulator input that injects a fault with immediate effect.
-pub fn injection(id: FaultId, primitive: FaultPrimitive) -> Input {
+pub(crate) fn injection(id: FaultId, primitive: FaultPrimitive) -> Input {
     Input::Inject(id, Plan { steps: vec![(StartCondition::NOW, primitive)], ..Plan::default() })
 }
 
 /// Returns the fault that crashes these nodes.
-pub fn crash(nodes: Vec<Address>) -> FaultPrimitive {
+pub(crate) fn crash(nodes: Vec<Address>) -> FaultPrimitive {
     FaultPrimitive::Power { node: NodeSelector::Only(nodes), to: ProcessState::Down }
 }

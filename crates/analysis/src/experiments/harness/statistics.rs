@@ -10,7 +10,7 @@ use super::table::Cell;
 
 /// The durations of a set of trials. Unfinished trials are counted separately.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Sample {
+pub(crate) struct Sample {
     /// Durations of the finished trials, in ascending order.
     sorted: Vec<u64>,
     /// Number of unfinished trials.
@@ -19,7 +19,7 @@ pub struct Sample {
 
 impl Sample {
     /// Builds a sample from trial durations. `None` is an unfinished trial.
-    pub fn new(results: impl IntoIterator<Item = Option<Span>>) -> Sample {
+    pub(crate) fn new(results: impl IntoIterator<Item = Option<Span>>) -> Sample {
         let mut sample = Sample::default();
         for result in results {
             match result {
@@ -32,30 +32,30 @@ impl Sample {
     }
 
     /// Returns the number of unfinished trials.
-    pub fn unfinished(&self) -> u64 {
+    pub(crate) fn unfinished(&self) -> u64 {
         self.unfinished
     }
 
     /// Returns the given percentile. Unfinished trials rank above all others; if the percentile
     /// falls among them, returns `None`.
-    pub fn percentile(&self, percent: u64) -> Option<Span> {
+    pub(crate) fn percentile(&self, percent: u64) -> Option<Span> {
         let trials = self.sorted.len() as u64 + self.unfinished;
         let rank = (percent * trials).div_ceil(100).max(1);
         self.sorted.get((rank - 1) as usize).map(|micros| Span(*micros))
     }
 
     /// Returns the shortest duration.
-    pub fn min(&self) -> Option<Span> {
+    pub(crate) fn min(&self) -> Option<Span> {
         self.sorted.first().map(|micros| Span(*micros))
     }
 
     /// Returns the longest duration of a finished trial.
-    pub fn max(&self) -> Option<Span> {
+    pub(crate) fn max(&self) -> Option<Span> {
         self.sorted.last().map(|micros| Span(*micros))
     }
 
     /// Returns the mean duration of the finished trials, in milliseconds.
-    pub fn mean_millis(&self) -> Option<f64> {
+    pub(crate) fn mean_millis(&self) -> Option<f64> {
         let sum: u128 = self.sorted.iter().map(|micros| u128::from(*micros)).sum();
         let count = self.sorted.len() as u128;
         // Round to a microsecond, which is the resolution of the measurements.
@@ -64,7 +64,7 @@ impl Sample {
 
     /// Returns the standard table columns (minimum, percentiles, mean and maximum), in
     /// milliseconds.
-    pub fn columns(&self) -> Vec<(&'static str, Cell)> {
+    pub(crate) fn columns(&self) -> Vec<(&'static str, Cell)> {
         vec![
             ("min_ms", Cell::millis(self.min())),
             ("p10_ms", Cell::millis(self.percentile(10))),
@@ -80,7 +80,7 @@ impl Sample {
 }
 
 /// Returns the proportion `count / total` and its standard error, `sqrt(p(1 − p) / n)`.
-pub fn share(count: u64, total: u64) -> (f64, f64) {
+pub(crate) fn share(count: u64, total: u64) -> (f64, f64) {
     let share = count as f64 / total as f64;
     (share, libm::sqrt(share * (1.0 - share) / total as f64))
 }

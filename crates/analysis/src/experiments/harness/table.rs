@@ -24,7 +24,7 @@ pub struct Row(pub Vec<(&'static str, Cell)>);
 
 impl Cell {
     /// Returns a cell with a duration in milliseconds, or a missing value.
-    pub fn millis(duration: Option<Span>) -> Cell {
+    pub(crate) fn millis(duration: Option<Span>) -> Cell {
         Cell::from(duration.map(Span::as_millis_f64))
     }
 }

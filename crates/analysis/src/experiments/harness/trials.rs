@@ -41,14 +41,14 @@ impl Trials {
     }
 
     /// Runs every trial and counts those that return `true`.
-    pub fn count_true(&self, trial: impl Fn(u64) -> bool + Sync) -> u64 {
+    pub(crate) fn count_true(&self, trial: impl Fn(u64) -> bool + Sync) -> u64 {
         self.run(trial).into_iter().filter(|result| *result).count() as u64
     }
 
     /// Returns the seed of the trial with the given zero-based index.
     ///
     /// `mix` is a hash function, so neighbouring base seeds and indices give unrelated seeds.
-    pub const fn seed_of(&self, number: u64) -> u64 {
+    pub(crate) const fn seed_of(&self, number: u64) -> u64 {
         mix(mix(self.seed) ^ number)
     }
 }

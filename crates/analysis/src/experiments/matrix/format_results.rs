@@ -23,29 +23,29 @@ pub struct CellResult {
     /// Name of the failure class.
     pub class: String,
     /// The matrix cell's ID within its protocol, such as `S1` or `V2`.
-    pub id: String,
+    pub(crate) id: String,
     /// Name of the scenario.
-    pub scenario: String,
+    pub(crate) scenario: String,
     /// Title of the scenario.
-    pub title: String,
+    pub(crate) title: String,
     /// Whether the protocol is expected to tolerate the faults or to fail.
     pub demand: ExpectedOutcome,
     /// The verdict of running the scenario as written, with a fixed seed.
-    pub verdict: &'static str,
+    pub(crate) verdict: &'static str,
     /// The property that did not hold when the scenario was run as written, if any.
-    pub property: Option<&'static str>,
+    pub(crate) property: Option<&'static str>,
     /// Whether the scenario met all of its expectations when run as written.
-    pub as_expected: bool,
+    pub(crate) as_expected: bool,
     /// Results of rerunning the scenario with other seeds, if that was requested.
-    pub sweep: Option<SweepSummary>,
+    pub(crate) sweep: Option<SweepSummary>,
     /// Replay token of the scenario as written. If the randomised runs had an unexpected outcome,
     /// this is the token of a failing randomised run instead.
-    pub token: String,
+    pub(crate) token: String,
 }
 
 /// Aggregate results of running a matrix cell with many seeds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct SweepSummary {
+pub(crate) struct SweepSummary {
     /// Number of seeds tried.
     pub seeds: u64,
     /// Number of runs in which every property held.

@@ -30,7 +30,7 @@ use super::harness::trials::parallel_map;
 
 /// The seed used to run a cell's scenario exactly as written (the scripted run), as opposed to its
 /// random variations.
-pub const SEED: u64 = 1;
+pub(crate) const SEED: u64 = 1;
 /// Maximum number of runs per batch of matrix cells. Each batch is summarised before the next
 /// starts, which bounds memory use.
 const RUNS_AT_ONCE: usize = 1 << 14;

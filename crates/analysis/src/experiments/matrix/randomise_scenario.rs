@@ -22,7 +22,7 @@ const RANDOM_FAULT_TENTHS: u64 = 5;
 
 /// Returns a copy of `scenario` randomised by `seed`: its faults are delayed, and random faults are
 /// added if its `cell` field asks for them.
-pub fn randomise(scenario: &Scenario, seed: u64) -> Scenario {
+pub(crate) fn randomise(scenario: &Scenario, seed: u64) -> Scenario {
     let mut varied = scenario.clone();
     delay_faults(&mut varied, seed);
 

@@ -25,23 +25,23 @@ const CANDIDATES_MAX: usize = 5;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sweep {
     /// Number of seeds tried.
-    pub seeds: u64,
+    pub(crate) seeds: u64,
     /// Number of runs in which every property held.
-    pub held: u64,
+    pub(crate) held: u64,
     /// Number of runs in which a property was violated.
-    pub violated: u64,
+    pub(crate) violated: u64,
     /// Number of runs that stalled without a violation.
-    pub stalled: u64,
+    pub(crate) stalled: u64,
     /// Number of failing runs, by property name.
-    pub properties: BTreeMap<&'static str, u64>,
+    pub(crate) properties: BTreeMap<&'static str, u64>,
     /// A representative failing run: an unexpected failure if there is one, otherwise the earliest
     /// expected one.
-    pub representative_failure: Option<Counterexample>,
+    pub(crate) representative_failure: Option<Counterexample>,
 }
 
 /// One failing run, reported as an example after a scenario was run with many seeds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Counterexample {
+pub(crate) struct Counterexample {
     pub seed: u64,
     /// The verdict of the run.
     pub state: State,

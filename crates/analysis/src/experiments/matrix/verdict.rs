@@ -29,9 +29,9 @@ pub struct Judgement {
     pub state: State,
     /// The most severe property that did not hold. Among equally severe properties, one that the
     /// scenario expects to fail is preferred.
-    pub property: Option<&'static str>,
+    pub(crate) property: Option<&'static str>,
     /// When `property` first failed.
-    pub at: Option<Instant>,
+    pub(crate) at: Option<Instant>,
     /// Whether all of the scenario's expectations were met.
     pub as_expected: bool,
 }
@@ -40,14 +40,14 @@ pub struct Judgement {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Played {
     /// The overall verdict, and whether the scenario's expectations were met.
-    pub judgement: Judgement,
+    pub(crate) judgement: Judgement,
     seed: u64,
     end: Position,
     digest: Digest,
 }
 
 /// Runs a scenario to its end and computes the verdict.
-pub fn play(scenario: &Scenario, seed: u64) -> Played {
+pub(crate) fn play(scenario: &Scenario, seed: u64) -> Played {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     let until = Instant(scenario.until.0);
     trial.run(until, |_, _| ControlFlow::Continue(()));
@@ -61,7 +61,7 @@ pub fn play(scenario: &Scenario, seed: u64) -> Played {
 
 impl Played {
     /// Returns a replay token for the end of the run. `scenario` must be the one that was run.
-    pub fn token(&self, scenario: &Scenario) -> String {
+    pub(crate) fn token(&self, scenario: &Scenario) -> String {
         let replay = Replay {
             version: replay::VERSION,
             scenario: Source::of(scenario),
@@ -84,7 +84,7 @@ pub fn judge(scenario: &Scenario, seed: u64) -> Judgement {
 
 /// Like [`judge`], but stops at the first expected violation, because later events cannot undo it.
 /// The scenario's other expectations may not have been met by then.
-pub fn judge_soon(scenario: &Scenario, seed: u64) -> Judgement {
+pub(crate) fn judge_soon(scenario: &Scenario, seed: u64) -> Judgement {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     let until = Instant(scenario.until.0);
     let mut stopped_at = until;

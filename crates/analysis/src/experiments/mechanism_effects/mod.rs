@@ -69,11 +69,11 @@ pub enum Effect {
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Cell {
     /// Name of the failure class.
-    pub class: &'static str,
+    pub(crate) class: &'static str,
     /// The failure score with the mechanism enabled, summed over all seeds. Higher is worse.
-    pub with: u64,
+    pub(crate) with: u64,
     /// The failure score with the mechanism disabled, summed over all seeds. Higher is worse.
-    pub without: u64,
+    pub(crate) without: u64,
     /// The overall effect of the mechanism.
     pub effect: Effect,
 }
@@ -86,7 +86,7 @@ pub struct MechanismRow {
     /// Name of the switch that turns the mechanism on or off.
     pub switch: &'static str,
     /// Whether the mechanism is enabled by default.
-    pub on: bool,
+    pub(crate) on: bool,
     /// The mechanism's effect on each failure class.
     pub cells: Vec<Cell>,
     /// Percentage by which the mechanism increases the number of events (messages, timers and
@@ -243,7 +243,7 @@ impl Runs {
     }
 
     /// Returns the total number of runs.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.runs_per_group() * GROUPS_PER_SEED * self.trials.count as usize
     }
 
@@ -311,7 +311,7 @@ impl Runs {
     }
 
     /// Starts run `number`. Returns `None` if its fault does not apply to the protocol.
-    pub fn begin(&self, number: usize) -> Option<Playing> {
+    pub(crate) fn begin(&self, number: usize) -> Option<Playing> {
         let (scenario, seed) = self.scenario(number)?;
         let slo = scenario.bounds.on_time;
         Some(Playing {
@@ -428,7 +428,7 @@ impl Runs {
 /// A run in progress for the mechanism comparison. It advances incrementally, so that the UI stays
 /// responsive.
 #[derive(Debug)]
-pub struct Playing {
+pub(crate) struct Playing {
     trial: Trial,
     impact: FailureImpact,
     history: History,
@@ -442,7 +442,7 @@ pub struct Playing {
 impl Playing {
     /// Advances by `slice` of simulated time, or to the next event if that is later. Returns the
     /// result once the run is over.
-    pub fn work(&mut self, slice: Span) -> Option<Run> {
+    pub(crate) fn work(&mut self, slice: Span) -> Option<Run> {
         let world = self.trial.world();
         // Skip idle time, so that each call processes at least one event.
         let stop_at = match world.next_at() {
@@ -493,7 +493,7 @@ fn is_about_safety(verdict: &Verdict) -> bool {
 /// # Errors
 /// Fails if the protocol's scenario is invalid.
 #[cfg(test)]
-pub fn compute(protocol: &Entry, trials: &Trials) -> Result<Vec<MechanismRow>, Report> {
+pub(crate) fn compute(protocol: &Entry, trials: &Trials) -> Result<Vec<MechanismRow>, Report> {
     let runs = Runs::new(protocol, *trials)?;
     Ok(runs.lines(&runs.run_all()))
 }

@@ -7,7 +7,7 @@ use super::power;
 use crate::experiments::harness::table::{Cell, Row};
 
 /// Citation for the reference values, shown next to the measured results.
-pub const SOURCE: &str = "the beta-factor model for majority quorums, with 1% unavailability \
+pub(crate) const SOURCE: &str = "the beta-factor model for majority quorums, with 1% unavailability \
     per server. Going from three servers to five reduces unavailability by a factor of 30 if \
     failures are independent, and by 1.2 if a tenth of them have a common cause.";
 
@@ -23,7 +23,7 @@ const REFERENCE_VALUES: [(u16, f64, f64); 6] = [
 ];
 
 /// Returns the reference value for a configuration, if there is one.
-pub fn stated(servers: u16, unavailable: f64, beta: f64) -> Option<Row> {
+pub(crate) fn stated(servers: u16, unavailable: f64, beta: f64) -> Option<Row> {
     let is_close = |a: f64, b: f64| (a - b).abs() < 1e-9;
     if !is_close(unavailable, 0.01) {
         return None;
@@ -40,7 +40,7 @@ pub fn stated(servers: u16, unavailable: f64, beta: f64) -> Option<Row> {
 
 /// Returns the fraction of time for which no majority is up, if each server is down for a fraction
 /// `unavailable` of the time and a share `beta` of that has a common cause.
-pub fn unavailability(servers: u16, unavailable: f64, beta: f64) -> f64 {
+pub(crate) fn unavailability(servers: u16, unavailable: f64, beta: f64) -> f64 {
     let common = unavailable * beta;
     let independent = unavailable * (1.0 - beta);
     let servers = u64::from(servers);

@@ -24,7 +24,7 @@ pub struct Published {
 
 impl Published {
     /// Returns these figures, or `None` if there are no rows.
-    pub fn if_any(source: &'static str, rows: Vec<Row>) -> Option<Published> {
+    pub(crate) fn if_any(source: &'static str, rows: Vec<Row>) -> Option<Published> {
         if rows.is_empty() { None } else { Some(Published { source, rows }) }
     }
 }

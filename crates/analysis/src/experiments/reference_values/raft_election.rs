@@ -4,7 +4,7 @@ use crate::experiments::harness::parameter::Bounds;
 use crate::experiments::harness::table::{Cell, Row};
 
 /// Citation for the published measurements, shown next to the measured results.
-pub const SOURCE: &str = "Ongaro and Ousterhout, In search of an understandable consensus \
+pub(crate) const SOURCE: &str = "Ongaro and Ousterhout, In search of an understandable consensus \
     algorithm, USENIX ATC 2014, figure 16 (Ongaro's dissertation, 2014, section 9.4): 5 servers, \
     1,000 trials per line, 100 for 150..150. The text states the median of 150..155, the maximum \
         of 150..200, and the mean and maximum of 12..24. The other values were read from the \
@@ -31,7 +31,7 @@ const DOWNTIME_ROWS: [(Bounds, [f64; 9]); 7] = [
 ];
 
 /// Returns the Raft paper's measurements for a range of election timeouts, if it has any.
-pub fn line(timeout_ms: Bounds) -> Option<Row> {
+pub(crate) fn line(timeout_ms: Bounds) -> Option<Row> {
     let (_, numbers) = DOWNTIME_ROWS.iter().find(|(range, _)| *range == timeout_ms)?;
     let (low, high) = timeout_ms;
     let mut row = Row(vec![("timeout_ms", Cell::Text(format!("{low}..{high}")))]);

@@ -11,7 +11,7 @@
 use crate::experiments::harness::table::{Cell, Row};
 
 /// Citation for the published tables, shown next to the measured results.
-pub const SOURCE: &str = "Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart and \
+pub(crate) const SOURCE: &str = "Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart and \
     Terry, Epidemic algorithms for replicated database maintenance, PODC 1987, tables 1 (feedback \
     and counter) and 2 (blind and coin): push, 1,000 sites.";
 
@@ -45,7 +45,7 @@ const BLIND_COIN: PaperTable = [
 
 /// Returns the row of Demers et al.'s tables for push rumour mongering with these parameters, if
 /// there is one.
-pub fn line(feedback: bool, counter: bool, k: u64) -> Option<Row> {
+pub(crate) fn line(feedback: bool, counter: bool, k: u64) -> Option<Row> {
     let table = match (feedback, counter) {
         (true, true) => FEEDBACK_COUNTER,
         (false, false) => BLIND_COIN,
@@ -64,13 +64,13 @@ pub fn line(feedback: bool, counter: bool, k: u64) -> Option<Row> {
 
 /// Returns the paper's estimate of the number of cycles that push needs to reach all `sites`
 /// (section 1.3): log2 n + ln n, up to an additive constant.
-pub fn push_cycles(sites: u64) -> f64 {
+pub(crate) fn push_cycles(sites: u64) -> f64 {
     libm::log2(sites as f64) + libm::log(sites as f64)
 }
 
 /// Returns the residue, the fraction of sites that never receive a rumour. Solves s =
 /// e^-(k+1)(1-s), from the paper's differential equation (section 1.4).
-pub fn residue(k: u64) -> f64 {
+pub(crate) fn residue(k: u64) -> f64 {
     let k = k as f64;
     (0..RESIDUE_STEPS).fold(0.0, |s, _| libm::exp(-(k + 1.0) * (1.0 - s)))
 }

@@ -5,7 +5,7 @@ use crate::experiments::harness::parameter::Bounds;
 use crate::experiments::harness::table::{Cell, Row};
 
 /// Source of the figures and the formula.
-pub const SOURCE: &str = "Ongaro, Consensus: bridging theory and practice, dissertation, Stanford \
+pub(crate) const SOURCE: &str = "Ongaro, Consensus: bridging theory and practice, dissertation, Stanford \
     2014, section 9.2: the formula. For 5 servers and latencies of 0.1..0.2, the text gives \
         about 16% with one failed server and 40% with two.";
 
@@ -16,7 +16,7 @@ const STATED_LATENCY: Bounds = (0.1, 0.2);
 
 /// Returns the split-vote probability that Ongaro's dissertation states for a configuration, if
 /// any.
-pub fn stated(servers: u64, failed: u64, latency: Bounds) -> Option<Row> {
+pub(crate) fn stated(servers: u64, failed: u64, latency: Bounds) -> Option<Row> {
     if servers != STATED_SERVERS || latency != STATED_LATENCY {
         return None;
     }
@@ -33,7 +33,7 @@ pub fn stated(servers: u64, failed: u64, latency: Bounds) -> Option<Row> {
 /// longer win a majority.
 ///
 /// `latency` is the one-way latency as a fraction of the election timeout range, from 0 to 1.
-pub fn chance(servers: u64, failed: u64, latency: f64) -> f64 {
+pub(crate) fn chance(servers: u64, failed: u64, latency: f64) -> f64 {
     let up = servers - failed;
     if up <= servers / 2 {
         return 1.0; // Without a majority, no candidate can win.

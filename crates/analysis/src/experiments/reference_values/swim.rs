@@ -1,13 +1,13 @@
 //! Published formulas for SWIM's detection time and false positive rate.
 
 /// Source of the formulas.
-pub const SOURCE: &str = "Das, Gupta and Motivala, SWIM, DSN 2002: a crashed member is probed \
+pub(crate) const SOURCE: &str = "Das, Gupta and Motivala, SWIM, DSN 2002: a crashed member is probed \
     within e/(e-1) = 1.582 periods on average in a large group. For a group of n the same argument \
     gives 1 / (1 - (1 - 1/(n-1))^(n-1)) exactly.";
 
 /// Returns the expected number of protocol periods until a crashed member is first probed, if every
 /// other member probes one random member per period.
-pub fn first_detection(members: u64) -> f64 {
+pub(crate) fn first_detection(members: u64) -> f64 {
     let others = (members - 1) as f64;
     // One member misses the crashed one with probability `1 - 1/others`, and all of them with that
     // to the power of `others`. The expected wait is the reciprocal of the chance that any probes
@@ -18,7 +18,7 @@ pub fn first_detection(members: u64) -> f64 {
 /// Returns the probability that a probe of a live member gets no ack, if each message is lost with
 /// probability `loss`. The direct probe (a ping and an ack) must fail, and so must the indirect
 /// probe through each of the `helpers`, which takes four messages.
-pub fn unanswered(loss: f64, helpers: u64) -> f64 {
+pub(crate) fn unanswered(loss: f64, helpers: u64) -> f64 {
     let arrives = 1.0 - loss;
     let direct_fails = 1.0 - arrives * arrives;
     let indirect_fails = 1.0 - arrives * arrives * arrives * arrives;

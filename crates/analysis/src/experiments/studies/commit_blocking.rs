@@ -34,7 +34,7 @@ use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment commit-blocking`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "commit-blocking",
     title: "how long participants block when the coordinator crashes, in 2PC and 3PC",
     parameters: PARAMETERS,

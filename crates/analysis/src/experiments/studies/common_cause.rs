@@ -22,7 +22,7 @@ use crate::experiments::reference_values::{Published, common_cause as published}
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment common-cause`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "common-cause",
     title: "how correlated failures limit the availability gained by adding servers",
     parameters: PARAMETERS,

@@ -21,7 +21,7 @@ pub const EXPERIMENT: Experiment = Experiment {
 };
 
 /// The name of the built-in incident.
-pub const SCENARIO: &str = faultlab_assets::INCIDENTS[0].0;
+pub(crate) const SCENARIO: &str = faultlab_assets::INCIDENTS[0].0;
 
 /// The label of the result row for the incident as it happened, with no what-if applied.
 const UNCHANGED: &str = "as it happened";
@@ -31,7 +31,7 @@ pub const UNFINISHED: &str = "unfinished_percent";
 
 /// The statistics that an incident file defines, measured in one run of that incident.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct RunStatistics {
+pub(crate) struct RunStatistics {
     /// The value of each figure, in the order of the incident file.
     measured_values: Vec<u64>,
     /// Whether the run ended while one of the measured durations was still ongoing.

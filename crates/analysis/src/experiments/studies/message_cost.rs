@@ -35,7 +35,7 @@ use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment messages`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "messages",
     title: "messages and message delays per request, without faults",
     parameters: PARAMETERS,

@@ -24,7 +24,7 @@ use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment divergence`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "divergence",
     title: "how far the two sides of a partition diverge, in an available and in a consistent \
         store",

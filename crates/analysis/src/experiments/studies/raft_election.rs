@@ -32,7 +32,7 @@ use crate::experiments::reference_values::{Published, raft_election as published
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment raft-election`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "raft-election",
     title: "time to elect a new Raft leader after a leader crash",
     parameters: PARAMETERS,

@@ -29,7 +29,7 @@ use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment retry-storm`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "retry-storm",
     title: "whether a service recovers from a burst, or retries cause a metastable failure",
     parameters: PARAMETERS,

@@ -25,7 +25,7 @@ use crate::experiments::reference_values::{Published, rumour as published};
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment rumour`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "rumour",
     title: "how far and how fast an update spreads by rumour mongering or anti-entropy",
     parameters: PARAMETERS,

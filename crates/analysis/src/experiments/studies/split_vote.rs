@@ -24,7 +24,7 @@ use crate::experiments::reference_values::{Published, split_vote as published};
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment split-vote`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "split-vote",
     title: "how often a Raft election ends in a split vote",
     parameters: PARAMETERS,

@@ -22,7 +22,7 @@ use crate::experiments::reference_values::{Published, swim as published};
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment swim`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "swim",
     title: "detection time, message load and false suspicions in SWIM",
     parameters: PARAMETERS,

@@ -115,7 +115,7 @@ pub struct Cell {
     pub class: String,
     pub verdict: Verdict,
     /// Why the cell has no measured verdict, or which bound its attacks exceed.
-    pub note: Option<String>,
+    pub(crate) note: Option<String>,
     /// The number of runs with each verdict. Empty if the verdict is not a measured one.
     pub runs: BTreeMap<Verdict, usize>,
     /// `None` if there is nothing to inject.

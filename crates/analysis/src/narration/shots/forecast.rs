@@ -350,21 +350,21 @@ fn turning_point_kind(record: &Record) -> Option<TurningPointKind> {
 
 impl TopicEvents {
     /// Returns the operation of the first client request among the messages.
-    pub fn op(&self) -> Option<Op> {
+    pub(crate) fn op(&self) -> Option<Op> {
         self.messages.iter().find_map(|message| message.detail.requested_op())
     }
 
-    pub fn has_messages_between_nodes(&self) -> bool {
+    pub(crate) fn has_messages_between_nodes(&self) -> bool {
         self.messages.iter().any(Message::is_between_nodes)
     }
 
     /// Lists the messages that are in flight or yet to be sent.
-    pub fn pending_messages(&self, now: Instant) -> impl Iterator<Item = &Message> {
+    pub(crate) fn pending_messages(&self, now: Instant) -> impl Iterator<Item = &Message> {
         self.messages.iter().filter(move |message| !message.is_over(now))
     }
 
     /// Returns the first two pending messages in which a node makes conflicting claims.
-    pub fn equivocation(&self, now: Instant) -> Option<[&Message; 2]> {
+    pub(crate) fn equivocation(&self, now: Instant) -> Option<[&Message; 2]> {
         let byzantine = self.messages.iter().find(|message| message.is_forged)?.from;
         // A claim is a value for one instance of consensus, which the message's first fields
         // identify. Compare each claim with the first for the same kind of message and instance.
@@ -382,18 +382,18 @@ impl TopicEvents {
     }
 
     /// Returns the first point after `now` at which a node becomes leader.
-    pub fn next_election_win(&self, now: Instant) -> Option<&TurningPoint> {
+    pub(crate) fn next_election_win(&self, now: Instant) -> Option<&TurningPoint> {
         let mut points = self.turning_points.iter();
         points.find(|point| matches!(point.kind, TurningPointKind::Leads(..)) && point.at > now)
     }
 
     /// Returns the first turning point of a kind after `now`.
-    pub fn next(&self, kind: TurningPointKind, now: Instant) -> Option<&TurningPoint> {
+    pub(crate) fn next(&self, kind: TurningPointKind, now: Instant) -> Option<&TurningPoint> {
         self.turning_points.iter().find(|point| point.kind == kind && point.at > now)
     }
 
     /// Returns whether a client reads `value` after `now`.
-    pub fn has_read_of(&self, value: u64, now: Instant) -> bool {
+    pub(crate) fn has_read_of(&self, value: u64, now: Instant) -> bool {
         self.next(TurningPointKind::Returns(Outcome::Read(Some(value))), now).is_some()
     }
 
@@ -403,12 +403,12 @@ impl TopicEvents {
 }
 
 impl Message {
-    pub fn is_between_nodes(&self) -> bool {
+    pub(crate) fn is_between_nodes(&self) -> bool {
         self.from.is_node() && self.to.is_node()
     }
 
     /// Returns whether it has arrived or been lost by `now`.
-    pub fn is_over(&self, now: Instant) -> bool {
+    pub(crate) fn is_over(&self, now: Instant) -> bool {
         self.ends_at.is_some_and(|at| at <= now)
     }
 }

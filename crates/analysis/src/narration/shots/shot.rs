@@ -35,7 +35,7 @@ pub struct Shot {
     pub begins: Instant,
     pub ends: Instant,
     /// Whether the topic may go on beyond the forecast.
-    pub is_unfinished: bool,
+    pub(crate) is_unfinished: bool,
     /// The messages for which the clock slows down, by kind.
     pub steps: Vec<Step>,
     /// The other messages that bring an update or a suspicion to a node.

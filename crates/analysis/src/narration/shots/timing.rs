@@ -98,7 +98,7 @@ impl Timing {
 impl TimingPlanner<'_> {
     /// Slows down the decisive part, which starts at the first timeout if there is one. Then speeds
     /// up the whole shot to fit into `max_us`, unless it shows a successful election.
-    pub fn within(&self, max_us: u64) -> Timing {
+    pub(crate) fn within(&self, max_us: u64) -> Timing {
         let mut segments = self.segments(&[]);
         let first_expiry = self.excerpt.timeouts.first().map(|timeout| timeout.expires);
         let decisive_start = first_expiry.unwrap_or(self.begins);
@@ -129,7 +129,7 @@ impl TimingPlanner<'_> {
     }
 
     /// Reaches each of the `stops` in exactly its real time.
-    pub fn with_stops(&self, stops: &[Stop]) -> Timing {
+    pub(crate) fn with_stops(&self, stops: &[Stop]) -> Timing {
         let mut segments = self.segments(stops);
         let mut first = 0;
         for stop in stops {

@@ -33,7 +33,7 @@ pub enum Assumption {
 /// An assumption as it is written in `assets/lab-experiments.ron`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Assumed {
+pub(crate) struct Assumed {
     pub that: Assumption,
     /// The switch that frees the protocol from this assumption.
     #[serde(default)]

@@ -33,11 +33,11 @@ pub enum Citation {
 /// A request that has succeeded.
 #[derive(Clone, Copy, Debug)]
 pub struct Served {
-    pub request: Request,
+    pub(crate) request: Request,
     pub is_write: bool,
     /// What it wrote or read. A read may find nothing.
     pub value: Option<u64>,
-    pub response: MessagePath,
+    pub(crate) response: MessagePath,
 }
 
 /// Returns the message that a node or client was handling in a record.

@@ -14,12 +14,12 @@ use super::{Fact, KeyEvent, Outcome, Verdict};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Containment {
-    pub by: Mechanism,
+    pub(crate) by: Mechanism,
     pub evidence: Evidence,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Mechanism {
+pub(crate) enum Mechanism {
     Failover,
     Fencing,
     /// A quorum has decided a write without any message from these faulty nodes.

@@ -94,8 +94,8 @@ pub enum Missed {
 /// One of the two values of an equivocation, with the correct nodes that it is sent to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Side {
-    pub value: Name,
-    pub receivers: Vec<Address>,
+    pub(crate) value: Name,
+    pub(crate) receivers: Vec<Address>,
 }
 
 /// What the node or client of a key event does. Read each variant with `KeyEvent::node` as its

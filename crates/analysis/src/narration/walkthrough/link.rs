@@ -54,7 +54,7 @@ impl Walkthrough {
 impl Fact {
     /// Returns whether the fact is shown only for contrast, and is neither a cause nor an effect.
     /// For example, a node that drops requests still answers the monitor's ping.
-    pub const fn is_for_contrast(&self) -> bool {
+    pub(crate) const fn is_for_contrast(&self) -> bool {
         matches!(self, Fact::KeepsLeader { .. } | Fact::AnswersPing | Fact::HearsHeartbeat { .. })
     }
 }

@@ -44,7 +44,7 @@ impl Maxim {
     }
 
     /// Returns whether the steps include the events that demonstrate this maxim.
-    pub fn is_shown_by(self, steps: &[KeyEvent]) -> bool {
+    pub(crate) fn is_shown_by(self, steps: &[KeyEvent]) -> bool {
         use Fact as F;
         let has = |is_wanted: fn(&Fact) -> bool| steps.iter().any(|step| is_wanted(&step.fact));
         // A maxim beneath a violation would read as its explanation. So if the steps have a

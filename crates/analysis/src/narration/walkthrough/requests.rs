@@ -28,7 +28,7 @@ pub(super) struct Request<'a> {
 pub(super) struct Requests<'a>(BTreeMap<Topic, Request<'a>>);
 
 impl<'a> Requests<'a> {
-    pub fn of(records: &[&'a Record]) -> Requests<'a> {
+    pub(crate) fn of(records: &[&'a Record]) -> Requests<'a> {
         let mut requests = Requests::default();
         for record in records {
             if let Some(client @ Address::Client(_)) = record.who {
@@ -38,7 +38,7 @@ impl<'a> Requests<'a> {
         requests
     }
 
-    pub fn get(&self, topic: Topic) -> Option<&Request<'a>> {
+    pub(crate) fn get(&self, topic: Topic) -> Option<&Request<'a>> {
         self.0.get(&topic)
     }
 

@@ -60,7 +60,7 @@ pub(super) struct Message<'a> {
 // Queries.
 impl<'a> Trace<'a> {
     /// Returns `None` if the fault is unknown, or its record has been evicted.
-    pub fn of(session: &'a Session, id: FaultId) -> Option<Trace<'a>> {
+    pub(crate) fn of(session: &'a Session, id: FaultId) -> Option<Trace<'a>> {
         let run = Assessment::of(session);
         let fault = run.faults.iter().find(|assessed| assessed.fault.id == id)?.clone();
         let injection = session.record(fault.injected)?;
@@ -78,11 +78,11 @@ impl<'a> Trace<'a> {
     }
 
     /// Returns the records since the fault, with those shortly before it.
-    pub fn all(&self) -> Records<'_> {
+    pub(crate) fn all(&self) -> Records<'_> {
         Records(&self.records)
     }
 
-    pub fn since_fault(&self) -> Records<'_> {
+    pub(crate) fn since_fault(&self) -> Records<'_> {
         let first = self.records.partition_point(|record| {
             record.id < self.fault.injected || record.at < self.fault.onset
         });
@@ -90,11 +90,11 @@ impl<'a> Trace<'a> {
     }
 
     /// Returns the record that an event is based on.
-    pub fn record_of(&self, event: &KeyEvent) -> Option<&'a Record> {
+    pub(crate) fn record_of(&self, event: &KeyEvent) -> Option<&'a Record> {
         self.session.record(event.record())
     }
 
-    pub fn topic(&self, record: &Record) -> Topic {
+    pub(crate) fn topic(&self, record: &Record) -> Topic {
         match record.decision().and_then(|(_, decision)| decision.request) {
             Some((client, serial)) => Topic::Request(client, serial),
             None => topics::of(self.session, record.id),
@@ -102,23 +102,23 @@ impl<'a> Trace<'a> {
     }
 
     /// Lists all records that have the topic of this one.
-    pub fn with_same_topic(&self, record: &Record) -> Vec<&Record> {
+    pub(crate) fn with_same_topic(&self, record: &Record) -> Vec<&Record> {
         let topic = self.topic(record);
         self.all().iter().filter(|other| self.topic(other) == topic).collect()
     }
 
     /// Returns the message that a node or client was handling in a record.
-    pub fn trigger(&self, record: &Record) -> Option<Message<'a>> {
+    pub(crate) fn trigger(&self, record: &Record) -> Option<Message<'a>> {
         Message::of(topics::trigger(self.session, record.id)?)
     }
 
     /// Lists the safety violations since the fault.
-    pub fn violations(&self) -> impl Iterator<Item = &'a Finding> + use<'a> {
+    pub(crate) fn violations(&self) -> impl Iterator<Item = &'a Finding> + use<'a> {
         violations(self.session, self.fault.injected)
     }
 
     /// Lists the violations that consist of two records which contradict each other.
-    pub fn conflicts(&self) -> impl Iterator<Item = [&'a Record; 2]> {
+    pub(crate) fn conflicts(&self) -> impl Iterator<Item = [&'a Record; 2]> {
         self.violations().filter_map(|violation| match violation.evidence[..] {
             [one, other] => Some([self.session.record(one)?, self.session.record(other)?]),
             _ => None,
@@ -126,42 +126,42 @@ impl<'a> Trace<'a> {
     }
 
     /// Returns the size of a quorum, if the protocol has one.
-    pub fn quorum_size(&self) -> Option<usize> {
+    pub(crate) fn quorum_size(&self) -> Option<usize> {
         Some(self.cluster.voting.as_ref()?.needed)
     }
 
     /// Returns a multiple of the longest time that a message usually takes.
-    pub fn hops(&self, count: u64) -> Span {
+    pub(crate) fn hops(&self, count: u64) -> Span {
         Span(count * self.session.usual_message_delay().0)
     }
 
-    pub fn is_proposal(&self, message: Message<'_>) -> bool {
+    pub(crate) fn is_proposal(&self, message: Message<'_>) -> bool {
         (self.session.facts().proposal)(message.detail).is_some()
     }
 
     /// Returns whether an address belongs to a node that has never been Byzantine.
-    pub fn is_correct(&self, node: Address) -> bool {
+    pub(crate) fn is_correct(&self, node: Address) -> bool {
         node.is_node() && self.session.oracles().truth().was_never_byzantine(node)
     }
 
-    pub fn is_target(&self, node: Address) -> bool {
+    pub(crate) fn is_target(&self, node: Address) -> bool {
         self.fault.targets.contains(&node)
     }
 
-    pub fn is_at_correct_node(&self, record: &Record) -> bool {
+    pub(crate) fn is_at_correct_node(&self, record: &Record) -> bool {
         record.who.is_some_and(|node| self.is_correct(node))
     }
 
-    pub fn is_at_target(&self, record: &Record) -> bool {
+    pub(crate) fn is_at_target(&self, record: &Record) -> bool {
         record.who.is_some_and(|node| self.is_target(node))
     }
 
-    pub fn is_at_peer(&self, record: &Record) -> bool {
+    pub(crate) fn is_at_peer(&self, record: &Record) -> bool {
         record.who.is_some_and(|node| node.is_node() && !self.is_target(node))
     }
 
     /// Returns whether a node is neither crashed nor paused at a time.
-    pub fn is_running(&self, node: Address, at: Instant) -> bool {
+    pub(crate) fn is_running(&self, node: Address, at: Instant) -> bool {
         self.session
             .process_changes()
             .filter(|change| change.node == node && change.at <= at)
@@ -170,7 +170,7 @@ impl<'a> Trace<'a> {
     }
 
     /// Returns whether a node does not run at any time in a period.
-    pub fn is_down_during(&self, node: Address, start: Instant, end: Instant) -> bool {
+    pub(crate) fn is_down_during(&self, node: Address, start: Instant, end: Instant) -> bool {
         if self.is_running(node, start) {
             return false;
         }
@@ -179,7 +179,7 @@ impl<'a> Trace<'a> {
     }
 
     /// Returns the targets if none of their messages gets out between two records, or else nothing.
-    pub fn silent_targets(&self, first: &Record, last: &Record) -> Vec<Address> {
+    pub(crate) fn silent_targets(&self, first: &Record, last: &Record) -> Vec<Address> {
         let mut deliveries = self.all().after(first).up_to(last).delivered();
         if deliveries.any(|message| self.is_target(message.from) && !self.is_target(message.to)) {
             return Vec::new();
@@ -195,7 +195,7 @@ impl<'a> Trace<'a> {
 // the messages that led to a record.
 impl Trace<'_> {
     /// Returns an event with the time, the node and the topic of a record.
-    pub fn event(&self, record: &Record, fact: Fact) -> Option<KeyEvent> {
+    pub(crate) fn event(&self, record: &Record, fact: Fact) -> Option<KeyEvent> {
         Some(KeyEvent {
             evidence: Evidence::of(record),
             at: record.at,
@@ -207,12 +207,12 @@ impl Trace<'_> {
     }
 
     /// Returns an event at the time that a message is sent, so that it appears during the flight.
-    pub fn event_at_send(&self, message: Message<'_>, fact: Fact) -> Option<KeyEvent> {
+    pub(crate) fn event_at_send(&self, message: Message<'_>, fact: Fact) -> Option<KeyEvent> {
         self.event(self.session.record(message.send_id())?, fact)
     }
 
     /// Returns an event about the sender of a message, for which the screen shows that message.
-    pub fn event_showing(&self, message: Message<'_>, fact: Fact) -> KeyEvent {
+    pub(crate) fn event_showing(&self, message: Message<'_>, fact: Fact) -> KeyEvent {
         KeyEvent {
             evidence: Evidence::of(message.record),
             at: message.record.at,
@@ -224,7 +224,7 @@ impl Trace<'_> {
     }
 
     /// Returns an event for which the screen shows the last messages that led to it.
-    pub fn event_with_causes(&self, record: &Record, fact: Fact) -> Option<KeyEvent> {
+    pub(crate) fn event_with_causes(&self, record: &Record, fact: Fact) -> Option<KeyEvent> {
         let mut event = self.event(record, fact)?;
         let causes = std::iter::successors(self.trigger(record), |message| {
             self.trigger(self.session.record(message.send_id())?)
@@ -237,13 +237,13 @@ impl Trace<'_> {
     }
 
     /// Returns an event at the record in which a checker finds a violation.
-    pub fn violation_event(&self, violation: &Finding) -> Option<KeyEvent> {
+    pub(crate) fn violation_event(&self, violation: &Finding) -> Option<KeyEvent> {
         let record = self.session.record(violation.event)?;
         self.event(record, Fact::Violates(Box::new(violation.clone())))
     }
 
     /// Returns an event for the first request that a client gives up on after `start`.
-    pub fn next_client_timeout(&self, start: &Record) -> Option<KeyEvent> {
+    pub(crate) fn next_client_timeout(&self, start: &Record) -> Option<KeyEvent> {
         for record in self.all().after(start).iter() {
             if let EventKind::Client(ClientReport::Abandoned { call, .. }) = record.what
                 && let Some(request) = self.requests.get(call.into())
@@ -268,25 +268,25 @@ impl KeyEvent {
 
 impl<'a> Records<'a> {
     /// Returns the records after `start`, without `start` itself.
-    pub fn after(self, start: &Record) -> Records<'a> {
+    pub(crate) fn after(self, start: &Record) -> Records<'a> {
         Records(&self.0[self.0.partition_point(|record| record.id <= start.id)..])
     }
 
     /// Returns the records up to and including `end`.
-    pub fn up_to(self, end: &Record) -> Records<'a> {
+    pub(crate) fn up_to(self, end: &Record) -> Records<'a> {
         Records(&self.0[..self.0.partition_point(|record| record.id <= end.id)])
     }
 
-    pub fn before_time(self, end: Instant) -> Records<'a> {
+    pub(crate) fn before_time(self, end: Instant) -> Records<'a> {
         Records(&self.0[..self.0.partition_point(|record| record.at < end)])
     }
 
-    pub fn iter(self) -> impl DoubleEndedIterator<Item = &'a Record> {
+    pub(crate) fn iter(self) -> impl DoubleEndedIterator<Item = &'a Record> {
         self.0.iter().copied()
     }
 
     /// Lists the changes of state that nodes report, such as a vote or a commit.
-    pub fn protocol_events(
+    pub(crate) fn protocol_events(
         self,
     ) -> impl DoubleEndedIterator<Item = (&'a Record, &'a ProtocolEvent)> {
         self.iter().filter_map(|record| match &record.what {
@@ -296,17 +296,20 @@ impl<'a> Records<'a> {
     }
 
     /// Lists the records of exactly this protocol event.
-    pub fn with_event(self, wanted: ProtocolEvent) -> impl DoubleEndedIterator<Item = &'a Record> {
+    pub(crate) fn with_event(
+        self,
+        wanted: ProtocolEvent,
+    ) -> impl DoubleEndedIterator<Item = &'a Record> {
         self.protocol_events().filter(move |(_, event)| **event == wanted).map(|(record, _)| record)
     }
 
     /// Lists the records in which a node learns that consensus has committed a value.
-    pub fn commits(self) -> impl DoubleEndedIterator<Item = &'a Record> {
+    pub(crate) fn commits(self) -> impl DoubleEndedIterator<Item = &'a Record> {
         self.iter().filter(|record| is_commit(record))
     }
 
     /// Lists the records in which a replica stores a version of a key.
-    pub fn stored_versions(self) -> impl Iterator<Item = (&'a Record, StoredVersion)> {
+    pub(crate) fn stored_versions(self) -> impl Iterator<Item = (&'a Record, StoredVersion)> {
         self.protocol_events().filter_map(|(record, event)| match *event {
             ProtocolEvent::ValueStored(stored) => Some((record, stored)),
             _ => None,
@@ -314,12 +317,12 @@ impl<'a> Records<'a> {
     }
 
     /// Lists the records in which a node's process enters a state.
-    pub fn entering(self, state: ProcessState) -> impl Iterator<Item = &'a Record> {
+    pub(crate) fn entering(self, state: ProcessState) -> impl Iterator<Item = &'a Record> {
         self.iter().filter(move |record| record.what == EventKind::StateChanged(state))
     }
 
     /// Lists the local decisions that nodes report, such as to time out or to refuse a vote.
-    pub fn decisions(self) -> impl Iterator<Item = (&'a Record, DecisionKind)> {
+    pub(crate) fn decisions(self) -> impl Iterator<Item = (&'a Record, DecisionKind)> {
         self.iter().filter_map(|record| {
             let (_, decision) = record.decision()?;
             Some((record, decision.kind))
@@ -327,17 +330,17 @@ impl<'a> Records<'a> {
     }
 
     /// Lists the records of exactly this local decision.
-    pub fn with_decision(self, wanted: DecisionKind) -> impl Iterator<Item = &'a Record> {
+    pub(crate) fn with_decision(self, wanted: DecisionKind) -> impl Iterator<Item = &'a Record> {
         self.decisions().filter(move |(_, kind)| *kind == wanted).map(|(record, _)| record)
     }
 
     /// Lists the decisions in which a node stops waiting for something.
-    pub fn timeouts(self) -> impl Iterator<Item = (&'a Record, DecisionKind)> {
+    pub(crate) fn timeouts(self) -> impl Iterator<Item = (&'a Record, DecisionKind)> {
         self.decisions().filter(|(_, kind)| matches!(kind, DecisionKind::TimesOut(..)))
     }
 
     /// Returns whether a node becomes a candidate or the leader.
-    pub fn has_election(self) -> bool {
+    pub(crate) fn has_election(self) -> bool {
         self.protocol_events().any(|(_, event)| match event {
             ProtocolEvent::Role { role, .. } => {
                 role.is_leader_or_primary() || *role == Role::Candidate
@@ -346,19 +349,19 @@ impl<'a> Records<'a> {
         })
     }
 
-    pub fn sent(self) -> impl DoubleEndedIterator<Item = Message<'a>> {
+    pub(crate) fn sent(self) -> impl DoubleEndedIterator<Item = Message<'a>> {
         self.iter()
             .filter(|record| matches!(record.what, EventKind::Sent { .. }))
             .filter_map(Message::of)
     }
 
-    pub fn delivered(self) -> impl DoubleEndedIterator<Item = Message<'a>> {
+    pub(crate) fn delivered(self) -> impl DoubleEndedIterator<Item = Message<'a>> {
         self.iter()
             .filter(|record| matches!(record.what, EventKind::Delivered { .. }))
             .filter_map(Message::of)
     }
 
-    pub fn lost(self) -> impl Iterator<Item = Message<'a>> {
+    pub(crate) fn lost(self) -> impl Iterator<Item = Message<'a>> {
         self.iter()
             .filter(|record| matches!(record.what, EventKind::Dropped { .. }))
             .filter_map(Message::of)
@@ -366,7 +369,7 @@ impl<'a> Records<'a> {
 }
 
 impl<'a> Message<'a> {
-    pub fn of(record: &'a Record) -> Option<Message<'a>> {
+    pub(crate) fn of(record: &'a Record) -> Option<Message<'a>> {
         match &record.what {
             EventKind::Sent { to, detail } => {
                 Some(Message { record, from: record.who?, to: *to, detail })
@@ -379,7 +382,7 @@ impl<'a> Message<'a> {
     }
 
     /// Returns the id of the record in which it is sent.
-    pub fn send_id(self) -> EventId {
+    pub(crate) fn send_id(self) -> EventId {
         let is_send = matches!(self.record.what, EventKind::Sent { .. });
         // The first cause of a delivery or a loss is the record of the send.
         match self.record.because.first() {
@@ -389,37 +392,37 @@ impl<'a> Message<'a> {
     }
 
     /// Returns what the message means in its protocol.
-    pub fn facts(self) -> MessageFacts {
+    pub(crate) fn facts(self) -> MessageFacts {
         MessageFacts::of(self.detail, None)
     }
 
     /// Returns the operation, if it is a client's request.
-    pub fn request(self) -> Option<Op> {
+    pub(crate) fn request(self) -> Option<Op> {
         self.detail.requested_op()
     }
 
     /// Returns the result, if it is a response to a client.
-    pub fn response(self) -> Option<Outcome> {
+    pub(crate) fn response(self) -> Option<Outcome> {
         self.detail.answers()
     }
 
     /// Returns why it is dropped, if this is the record of its loss.
-    pub fn drop_reason(self) -> Option<DropReason> {
+    pub(crate) fn drop_reason(self) -> Option<DropReason> {
         match self.record.what {
             EventKind::Dropped { why, .. } => Some(why),
             _ => None,
         }
     }
 
-    pub fn is_write_ack(self) -> bool {
+    pub(crate) fn is_write_ack(self) -> bool {
         self.response() == Some(Outcome::Written)
     }
 
-    pub fn is_between_nodes(self) -> bool {
+    pub(crate) fn is_between_nodes(self) -> bool {
         self.from.is_node() && self.to.is_node()
     }
 
-    pub fn involves(self, node: Address) -> bool {
+    pub(crate) fn involves(self, node: Address) -> bool {
         self.from == node || self.to == node
     }
 }

@@ -39,12 +39,12 @@ pub struct Verdict<'a> {
     /// The id of the property that is violated, or else of the one that the fault threatens.
     pub guarantee: &'static str,
     /// Whether a node has been Byzantine, so that the guarantee is only about the others.
-    pub has_byzantine_node: bool,
+    pub(crate) has_byzantine_node: bool,
     /// An assumption that a fault has broken without the harm that it could do. For example, a
     /// disk has lost its data, but no acknowledged write happens to be lost.
     pub caveat: Option<Assumption>,
     /// The node that has changed its own decision, if that is how agreement is violated.
-    pub lone_decider: Option<Address>,
+    pub(crate) lone_decider: Option<Address>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

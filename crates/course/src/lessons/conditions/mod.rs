@@ -29,18 +29,18 @@ use predicate::{Calls, NodeRef, Predicate, StageName};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Match {
     /// ID of the trace record that made the predicate true.
-    pub record: EventId,
+    pub(crate) record: EventId,
     /// Simulated time of the event that made the predicate true.
     pub at: Instant,
     /// The node or client involved in the matched event, if any.
-    pub node: Option<Address>,
+    pub(crate) node: Option<Address>,
     /// The leadership term or epoch involved in the matched event, if any.
-    pub term: Option<u64>,
+    pub(crate) term: Option<u64>,
     /// English description of the matched event.
-    pub text: String,
+    pub(crate) text: String,
     /// For a match on a response, the request's latency. For a match on elapsed time (`Passed`),
     /// that duration. Otherwise `None`.
-    pub took: Option<Span>,
+    pub(crate) took: Option<Span>,
     /// Number of events that satisfy the predicate.
     pub count: u32,
 }
@@ -65,7 +65,7 @@ pub type NamedEvents = BTreeMap<String, Match>;
 /// A run other than the exercise's current one, kept so that later steps can query or continue it.
 /// It comes from an earlier exercise step or from a side-by-side comparison.
 #[derive(Clone, Debug)]
-pub struct SideRun {
+pub(crate) struct SideRun {
     /// The state of the run when the exercise step that used it ended.
     pub final_state: Session,
     /// The run at the furthest point that was simulated. The runs of a side-by-side comparison are
@@ -80,7 +80,7 @@ pub struct SideRun {
 /// The context for evaluating predicates: a run, the point from which its events count, and the
 /// named events and other runs that a predicate may refer to.
 #[derive(Clone, Copy, Debug)]
-pub struct PredicateContext<'a> {
+pub(crate) struct PredicateContext<'a> {
     session: &'a Session,
     named_events: Option<&'a NamedEvents>,
     side_runs: Option<&'a BTreeMap<String, SideRun>>,
@@ -93,7 +93,7 @@ pub struct PredicateContext<'a> {
 impl<'a> PredicateContext<'a> {
     /// Creates a context that evaluates predicates over the whole run, with no named events to
     /// refer to.
-    pub fn new(session: &'a Session) -> PredicateContext<'a> {
+    pub(crate) fn new(session: &'a Session) -> PredicateContext<'a> {
         PredicateContext {
             session,
             named_events: None,
@@ -105,21 +105,24 @@ impl<'a> PredicateContext<'a> {
 
     /// Lets predicates refer to the events in `events` by name.
     #[must_use]
-    pub fn with(mut self, events: &'a NamedEvents) -> PredicateContext<'a> {
+    pub(crate) fn with(mut self, events: &'a NamedEvents) -> PredicateContext<'a> {
         self.named_events = Some(events);
         self
     }
 
     /// Lets predicates refer to the runs in `side_runs` by name.
     #[must_use]
-    pub fn beside(mut self, side_runs: &'a BTreeMap<String, SideRun>) -> PredicateContext<'a> {
+    pub(crate) fn beside(
+        mut self,
+        side_runs: &'a BTreeMap<String, SideRun>,
+    ) -> PredicateContext<'a> {
         self.side_runs = Some(side_runs);
         self
     }
 
     /// Restricts evaluation to the events from `record` onward.
     #[must_use]
-    pub fn since(mut self, record: EventId, at: Instant) -> PredicateContext<'a> {
+    pub(crate) fn since(mut self, record: EventId, at: Instant) -> PredicateContext<'a> {
         self.first_record = record;
         self.start_time = at;
         self
@@ -279,7 +282,7 @@ impl<'a> PredicateContext<'a> {
 
 impl Predicate {
     /// Returns the event that made the predicate true, or `None` if it is false.
-    pub fn holds(&self, context: &PredicateContext<'_>) -> Option<Match> {
+    pub(crate) fn holds(&self, context: &PredicateContext<'_>) -> Option<Match> {
         match self {
             Predicate::Found(name) => match_raised(context, |finding| finding.property == name),
             Predicate::Fails => match_raised(context, |finding| {
@@ -336,7 +339,7 @@ impl Predicate {
     }
 
     /// Like `holds`, but also counts the matching events.
-    pub fn counted(&self, context: &PredicateContext<'_>) -> Option<Match> {
+    pub(crate) fn counted(&self, context: &PredicateContext<'_>) -> Option<Match> {
         let found = self.holds(context)?;
         Some(Match { count: self.count(context) as u32, ..found })
     }

@@ -187,7 +187,7 @@ pub enum Calls {
 
 impl StageName {
     /// Converts to the corresponding `FaultStatus`.
-    pub const fn stage(self) -> FaultStatus {
+    pub(crate) const fn stage(self) -> FaultStatus {
         match self {
             StageName::Dormant => FaultStatus::Latent,
             StageName::Active => FaultStatus::Active,
@@ -198,7 +198,7 @@ impl StageName {
 
 impl ProcessStateName {
     /// Converts to the corresponding `ProcessState`.
-    pub const fn process_state(self) -> ProcessState {
+    pub(crate) const fn process_state(self) -> ProcessState {
         match self {
             ProcessStateName::Up => ProcessState::Up,
             ProcessStateName::Paused => ProcessState::Paused,

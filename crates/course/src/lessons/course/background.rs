@@ -21,7 +21,7 @@ impl Background {
     ///
     /// Follows the direct causes of the record backwards. Every path must reach a record from
     /// before `start` without passing an adopted message or an event that the demo began.
-    pub fn includes(&self, session: &Session, id: EventId) -> bool {
+    pub(crate) fn includes(&self, session: &Session, id: EventId) -> bool {
         let mut pending = vec![id];
         let mut visited = BTreeSet::new();
         while let Some(ancestor) = pending.pop() {

@@ -51,7 +51,7 @@ const SIGNS: [(&str, Sign); 11] = [
 
 impl Sign {
     /// Returns whether the sign compares numbers by size, as opposed to texts for equality.
-    pub const fn is_order(self) -> bool {
+    pub(crate) const fn is_order(self) -> bool {
         !matches!(self, Sign::Equal | Sign::Unequal)
     }
 
@@ -103,7 +103,7 @@ fn split_at_sign(text: &str) -> Option<ClaimParts<'_>> {
 
 impl Claim {
     /// Reads claims such as `n1.role = leader; clients.failed > 0`.
-    pub fn all(text: &str) -> Vec<Claim> {
+    pub(crate) fn all(text: &str) -> Vec<Claim> {
         text.split(';').map(str::trim).map(Claim::parse).collect()
     }
 
@@ -130,12 +130,12 @@ impl Claim {
         is_about_state && STOPPED_STATES.contains(&wanted)
     }
 
-    pub const fn has_test(&self) -> bool {
+    pub(crate) const fn has_test(&self) -> bool {
         self.test.is_some()
     }
 
     /// Returns whether the value exists and passes the test, if there is one.
-    pub fn accepts(&self, value: Option<&str>) -> bool {
+    pub(crate) fn accepts(&self, value: Option<&str>) -> bool {
         let Some(value) = value else { return false };
         let Some((sign, wanted)) = self.test() else { return true };
 
@@ -151,12 +151,12 @@ impl Claim {
     }
 
     /// Returns whether the claim holds with today's names.
-    pub fn holds_today(&self, picture: &Picture) -> bool {
+    pub(crate) fn holds_today(&self, picture: &Picture) -> bool {
         self.holds_with(picture, Scene::value)
     }
 
     /// Returns whether the claim holds with the names of 0.4.0.
-    pub fn held_formerly(&self, picture: &Picture) -> bool {
+    pub(crate) fn held_formerly(&self, picture: &Picture) -> bool {
         self.holds_with(picture, Scene::former_value)
     }
 
@@ -170,7 +170,7 @@ impl Claim {
     }
 
     /// Returns whether the claim holds with either today's names or those of 0.4.0.
-    pub fn holds(&self, picture: &Picture) -> bool {
+    pub(crate) fn holds(&self, picture: &Picture) -> bool {
         self.holds_today(picture) || self.held_formerly(picture)
     }
 

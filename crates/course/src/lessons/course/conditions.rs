@@ -83,7 +83,7 @@ fn colour(actors: &mut [Actor], claim: &Claim, stage: usize) {
 impl Conditions {
     /// Adds the step's chain to a scene. It comes from the cast's `Chain` or from the field
     /// `chain`.
-    pub fn add_chain(
+    pub(crate) fn add_chain(
         &mut self,
         session: &Session,
         step: &Step,
@@ -123,7 +123,7 @@ impl Conditions {
     }
 
     /// Adds the step's marks to a scene. A node keeps a mark once it has met one of the conditions.
-    pub fn add_marks(&mut self, step: &Step, scene: &mut Scene) {
+    pub(crate) fn add_marks(&mut self, step: &Step, scene: &mut Scene) {
         for member in &step.cast {
             let Member::Mark(label, conditions) = member else { continue };
             let claims = Claim::all(conditions);

@@ -202,7 +202,7 @@ fn problems(
 }
 
 /// Finds the first part of a phrase that refers to nothing. Its claims may be false.
-pub fn unfounded(phrase: &Phrase, picture: &Picture) -> Option<Problem> {
+pub(crate) fn unfounded(phrase: &Phrase, picture: &Picture) -> Option<Problem> {
     problems(phrase, picture, |_, _| None).into_iter().next()
 }
 
@@ -213,7 +213,7 @@ pub(super) fn all_untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) 
 
 /// Lists the claims that hold only with the names of values from release 0.4.0, the brackets that
 /// may be a mistyped pointer, and the claims that cannot fail.
-pub fn doubtful(phrase: &Phrase, picture: &Picture) -> Vec<Problem> {
+pub(crate) fn doubtful(phrase: &Phrase, picture: &Picture) -> Vec<Problem> {
     let mut problems = Vec::new();
     for claim in phrase.pointers.iter().flatten() {
         problems.extend(former_name(claim, picture));

@@ -16,7 +16,7 @@ pub(super) struct Filter<'a> {
 }
 
 impl Filter<'_> {
-    pub fn parse(text: &str) -> Filter<'_> {
+    pub(crate) fn parse(text: &str) -> Filter<'_> {
         if let Some((before_arrow, to)) = text.split_once(" -> ")
             && let Some((words, from)) = before_arrow.rsplit_once(' ')
         {
@@ -26,7 +26,7 @@ impl Filter<'_> {
     }
 
     /// `name` is the row's `label_to_match`, and `from` is its sender.
-    pub fn matches(&self, name: &str, row: &Row, from: Address) -> bool {
+    pub(crate) fn matches(&self, name: &str, row: &Row, from: Address) -> bool {
         // `name` may lack the value that the shown label has (see `label_to_match`). So a filter
         // of several words may also match the shown label, but only in full.
         let is_whole_label = self.words.contains(' ') && row.label == self.words;

@@ -27,7 +27,7 @@ use super::markup;
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename = "Lesson", deny_unknown_fields)]
 pub struct Lesson {
-    pub version: u32,
+    pub(crate) version: u32,
     pub title: String,
     #[serde(default)]
     pub question: Option<String>,
@@ -35,14 +35,14 @@ pub struct Lesson {
     #[serde(default)]
     pub puzzle: Option<String>,
     pub goal: String,
-    pub minutes: u32,
+    pub(crate) minutes: u32,
     pub sources: Vec<String>,
-    pub scenario: ScenarioRef,
+    pub(crate) scenario: ScenarioRef,
     #[serde(default = "first_seed")]
-    pub seed: u64,
+    pub(crate) seed: u64,
     /// The faults that moves can inject, by the names that pictures show.
     #[serde(default)]
-    pub faults: BTreeMap<String, FaultSpec>,
+    pub(crate) faults: BTreeMap<String, FaultSpec>,
     pub steps: Vec<Step>,
     #[serde(default)]
     pub takeaway: Option<String>,
@@ -57,7 +57,7 @@ pub struct Lesson {
     pub moments: Vec<String>,
 }
 
-pub const fn first_seed() -> u64 {
+pub(crate) const fn first_seed() -> u64 {
     1
 }
 
@@ -65,28 +65,28 @@ pub const fn first_seed() -> u64 {
 #[serde(deny_unknown_fields, default)]
 pub struct Step {
     /// Starts new runs, with these moves. Without it, the step goes on with the runs before it.
-    pub setup: Option<Vec<String>>,
-    pub scenario: Option<ScenarioRef>,
+    pub(crate) setup: Option<Vec<String>>,
+    pub(crate) scenario: Option<ScenarioRef>,
     /// Settings that change the scenario, such as `nodes = 5`.
-    pub with: String,
-    pub seed: Option<u64>,
+    pub(crate) with: String,
+    pub(crate) seed: Option<u64>,
     /// The runs to show side by side. Empty for a single run.
-    pub runs: Vec<Variant>,
+    pub(crate) runs: Vec<Variant>,
     pub cast: Vec<Member>,
     /// What the picture calls a client, a node or a property in the chain.
-    pub names: BTreeMap<String, String>,
+    pub(crate) names: BTreeMap<String, String>,
     /// Where the boxes go, row by row, with `.` for an empty place: `["c1 n1", ". n2"]`.
-    pub seats: Vec<String>,
+    pub(crate) seats: Vec<String>,
     /// The name of the fault, the error and the failure, each with the conditions for it.
     pub chain: Vec<(String, String)>,
-    pub view: View,
+    pub(crate) view: View,
     pub beats: Vec<Beat>,
 }
 
 /// One of several runs that are shown side by side.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Variant {
+pub(crate) struct Variant {
     pub name: String,
     #[serde(default)]
     pub with: String,
@@ -335,14 +335,14 @@ pub enum Choice {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Action {
-    pub text: String,
+    pub(crate) text: String,
     /// Settings to change. The run then starts again from the step's `setup`.
     #[serde(default)]
-    pub with: String,
+    pub(crate) with: String,
     #[serde(default)]
-    pub scenario: Option<ScenarioRef>,
-    pub play: Vec<String>,
-    pub reply: String,
+    pub(crate) scenario: Option<ScenarioRef>,
+    pub(crate) play: Vec<String>,
+    pub(crate) reply: String,
 }
 
 /// The indices of a step and of one of its beats. Places are ordered as the lesson plays them.
@@ -362,12 +362,12 @@ pub fn path(place: Place, inside: &[PathStep]) -> Vec<PathStep> {
 }
 
 impl Step {
-    pub fn has_part(&self, part: &Part) -> bool {
+    pub(crate) fn has_part(&self, part: &Part) -> bool {
         self.cast.iter().any(|member| member.parts().contains(part))
     }
 
     /// Returns the column and the row that `seats` gives to the box with this ID.
-    pub fn seat(&self, id: &str) -> Option<(u16, u16)> {
+    pub(crate) fn seat(&self, id: &str) -> Option<(u16, u16)> {
         for (row, names) in self.seats.iter().enumerate() {
             if let Some(column) = names.split_whitespace().position(|name| name == id) {
                 return Some((column as u16, row as u16));
@@ -401,7 +401,7 @@ impl Action {
 }
 
 impl Member {
-    pub fn parts(&self) -> &[Part] {
+    pub(crate) fn parts(&self) -> &[Part] {
         match self {
             Member::Client(_, parts)
             | Member::Node(_, parts)
@@ -415,7 +415,7 @@ impl Member {
     }
 
     /// Returns whether it draws only the gauges of an incident.
-    pub fn is_of_incident(&self) -> bool {
+    pub(crate) fn is_of_incident(&self) -> bool {
         matches!(self, Member::Place(..) | Member::Link(..) | Member::History | Member::Cascade)
             || self.map_labels().is_some()
     }
@@ -432,7 +432,7 @@ impl Member {
 }
 
 /// Sets the saved answers of this format apart from those of the earlier ones.
-pub const ANSWER_PREFIX: &str = "beat:";
+pub(crate) const ANSWER_PREFIX: &str = "beat:";
 
 impl Beat {
     /// Returns the text above the picture, and the one beneath it.
@@ -503,7 +503,7 @@ impl Beat {
         }
     }
 
-    pub const fn is_task(&self) -> bool {
+    pub(crate) const fn is_task(&self) -> bool {
         matches!(self, Beat::Try { .. })
     }
 
@@ -522,7 +522,7 @@ pub struct ChoiceTexts<'a> {
 }
 
 impl Choice {
-    pub fn texts(&self) -> ChoiceTexts<'_> {
+    pub(crate) fn texts(&self) -> ChoiceTexts<'_> {
         let (Choice::Right(label, reply) | Choice::Wrong(label, reply)) = self;
         ChoiceTexts { label, reply }
     }
@@ -548,7 +548,7 @@ impl Lesson {
     }
 
     /// Returns whether the beat at `place` is the first of a step that has a `setup`.
-    pub fn starts_run(&self, place: Place) -> bool {
+    pub(crate) fn starts_run(&self, place: Place) -> bool {
         place.beat == 0 && self.steps[place.step].setup.is_some()
     }
 
@@ -564,7 +564,7 @@ impl Lesson {
     }
 
     /// Returns a hash of where the decisions are, which tells whether a saved position still holds.
-    pub fn outline_hash(&self) -> u64 {
+    pub(crate) fn outline_hash(&self) -> u64 {
         let keys: Vec<String> =
             self.beats().map(|(_, beat)| beat.key().unwrap_or_default()).collect();
         keys.join(",").bytes().fold(1, |hash, byte| mix(hash ^ u64::from(byte)))

@@ -131,7 +131,7 @@ fn duration_line(id: &str, label: &str, span: Option<Span>) -> Line {
 }
 
 impl HeartbeatLog {
-    pub fn observe(&mut self, record: &Record, detection: &Detection) {
+    pub(crate) fn observe(&mut self, record: &Record, detection: &Detection) {
         let timeline = &mut self.timeline;
         let subject = detection.subject;
         let is_at_observer = record.who == Some(detection.observer);
@@ -158,7 +158,7 @@ impl HeartbeatLog {
     }
 
     /// Brings the log up to `now`. Returns it, and the detector with the readings that are wanted.
-    pub fn read(
+    pub(crate) fn read(
         &mut self,
         now: Instant,
         detection: &Detection,

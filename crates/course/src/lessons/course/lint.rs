@@ -26,7 +26,7 @@ const DECISION_WORDS: usize = 30;
 
 impl Lesson {
     /// Plays every beat with every choice, and lists all that is untrue or does not work.
-    pub fn lint(self: &Arc<Lesson>) -> Vec<Problem> {
+    pub(crate) fn lint(self: &Arc<Lesson>) -> Vec<Problem> {
         let mut problems = check_pace(self);
         let mut usage = Usage::new(self.clone());
         Player::visit_all(self.clone(), &mut |player, outcomes| {

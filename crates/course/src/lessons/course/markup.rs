@@ -25,9 +25,9 @@ pub struct Phrase {
     /// The claims of each pointer, in the order of the text.
     pub pointers: Vec<Vec<Claim>>,
     /// The `{values}` that the picture lacks.
-    pub missing: Vec<String>,
+    pub(crate) missing: Vec<String>,
     /// Whether its text could have pointers, unlike a literal one.
-    pub has_markup: bool,
+    pub(crate) has_markup: bool,
 }
 
 /// A beat's two texts as one phrase, so that their pointers are numbered together.
@@ -87,7 +87,7 @@ fn split_pointer(text: &str) -> Option<[&str; 3]> {
 
 impl Phrase {
     /// Takes a text as it is.
-    pub fn literal(text: &str) -> Phrase {
+    pub(crate) fn literal(text: &str) -> Phrase {
         Phrase {
             pieces: vec![Piece { text: text.to_owned(), is_term: false, pointer: None }],
             ..Phrase::default()

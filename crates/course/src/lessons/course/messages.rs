@@ -121,7 +121,7 @@ fn refusal_words(why: Refusal) -> String {
 }
 
 impl Messages {
-    pub fn mark_rows_as_old(&mut self) {
+    pub(crate) fn mark_rows_as_old(&mut self) {
         for row in &mut self.rows {
             row.is_new = false;
         }
@@ -130,7 +130,7 @@ impl Messages {
 
     /// Adds a row for a changed value of an actor, such as `term 1 → 2`. The row goes before the
     /// messages that the actor has sent since record `first`, because the change caused them.
-    pub fn add_change(&mut self, change: Row, first: EventId) {
+    pub(crate) fn add_change(&mut self, change: Row, first: EventId) {
         let is_effect =
             |row: &Row| row.from == change.from && !row.to.is_empty() && row.at >= first;
         let effects = self.rows.iter().rev().take_while(|row| is_effect(row)).count();
@@ -141,7 +141,7 @@ impl Messages {
         self.rows.insert(index, Row { at, ..change });
     }
 
-    pub fn add(&mut self, mut row: Row) {
+    pub(crate) fn add(&mut self, mut row: Row) {
         // A broadcast is one row.
         if let Some(last) = self.rows.last_mut()
             && continues_broadcast(last, &row)
@@ -188,7 +188,7 @@ impl Messages {
     }
 
     /// Lists the messages that match a filter, and that a script is holding back in flight.
-    pub fn held_back_rows(&self, source: Source<'_>) -> Vec<Row> {
+    pub(crate) fn held_back_rows(&self, source: Source<'_>) -> Vec<Row> {
         let session = source.session;
         let mut rows = Vec::new();
         for message in session.waiting().into_iter().filter(|message| message.is_held) {
@@ -384,7 +384,7 @@ impl Messages {
     }
 
     /// Adds a row for a record, if the cast has its message or event and both of its ends.
-    pub fn observe(&mut self, source: Source<'_>, record: &Record) {
+    pub(crate) fn observe(&mut self, source: Source<'_>, record: &Record) {
         self.track(source, record);
         let Some(UnplacedRow { origin, name, mut row }) = self.read(source, record) else { return };
 

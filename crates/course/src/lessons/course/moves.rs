@@ -40,7 +40,10 @@ pub(super) enum Move {
 
 impl Move {
     /// Reads a move, and the name of the only run that it applies to, as in `paused: wait 1s`.
-    pub fn read<'a>(line: &'a str, lesson: &Lesson) -> Result<(Option<&'a str>, Move), Problem> {
+    pub(crate) fn read<'a>(
+        line: &'a str,
+        lesson: &Lesson,
+    ) -> Result<(Option<&'a str>, Move), Problem> {
         // In an `until`, a colon belongs to a claim and does not follow the name of a run.
         let (only_run, text) = match line.split_once(": ") {
             Some((run, text)) if !line.to_lowercase().starts_with("until ") => (Some(run), text),
@@ -70,7 +73,7 @@ impl Move {
     }
 
     /// Returns the longest time for which the move lets the clock run.
-    pub fn duration(&self) -> Span {
+    pub(crate) fn duration(&self) -> Span {
         match self {
             Move::Run(span) | Move::Say(Sentence::Wait(span)) => *span,
             _ => Span::ZERO,
@@ -79,7 +82,7 @@ impl Move {
 
     /// Returns whether it is a *rule*, which acts on the messages that the move before it causes,
     /// for example by dropping them.
-    pub fn is_rule(&self) -> bool {
+    pub(crate) fn is_rule(&self) -> bool {
         matches!(self, Move::Say(sentence) if sentence.is_rule())
     }
 }

@@ -58,7 +58,7 @@ fn is_ignored(session: &Session, response: &Record) -> bool {
 
 impl OneRequest {
     /// Returns the row for `record`, if it belongs to the request of the `clients`.
-    pub fn observe(
+    pub(crate) fn observe(
         &mut self,
         session: &Session,
         graph: &ServiceGraph,

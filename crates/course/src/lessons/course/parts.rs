@@ -167,7 +167,7 @@ fn required_column_lines(body: &Body, node: Address) -> Vec<Line> {
 }
 
 impl<'a> Reader<'a> {
-    pub fn new(
+    pub(crate) fn new(
         session: &'a Session,
         tally: &'a Tally,
         faults: &'a [(String, FaultId)],
@@ -183,16 +183,16 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns whether the run has this node. Any client or monitor counts as present.
-    pub fn has(&self, who: Address) -> bool {
+    pub(crate) fn has(&self, who: Address) -> bool {
         !who.is_node() || who.index() < self.world.nodes.len()
     }
 
-    pub fn state(&self, who: Address) -> ProcessState {
+    pub(crate) fn state(&self, who: Address) -> ProcessState {
         if who.is_node() { self.world.nodes[who.index()].process_state } else { ProcessState::Up }
     }
 
     /// Returns whether the links between two nodes are cut in both directions.
-    pub fn is_cut(&self, one: Address, other: Address) -> bool {
+    pub(crate) fn is_cut(&self, one: Address, other: Address) -> bool {
         let is_cut = |from, to| {
             self.world.links.iter().any(|link| link.cut && link.from == from && link.to == to)
         };
@@ -201,7 +201,7 @@ impl<'a> Reader<'a> {
 
     /// Returns the body of the protocol's diagram, or `None` if it has no diagram. The diagram's
     /// subject is the node that the latest fault hit.
-    pub fn body(&self) -> Option<&Body> {
+    pub(crate) fn body(&self) -> Option<&Body> {
         let body = self.body.get_or_init(|| {
             let subject = self.latest_fault_target();
             let diagram = self.session.diagram_with_all_columns(&self.world, subject)?;
@@ -427,7 +427,7 @@ impl<'a> Reader<'a> {
 
     /// Returns the number of a write among all writes, from 1, if the store has idempotency
     /// switched on.
-    pub fn id(&self, request: Request) -> Option<usize> {
+    pub(crate) fn id(&self, request: Request) -> Option<usize> {
         if !self.world.switches.contains(&("idempotency", true)) {
             return None;
         }
@@ -443,7 +443,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the latest write in a node's log.
-    pub fn last_entry(&self, node: Address) -> Option<String> {
+    pub(crate) fn last_entry(&self, node: Address) -> Option<String> {
         let log = self.session.storage(&self.world, node)?.log?;
         Some(self.value_name(Some(log.last()?.value)))
     }
@@ -520,7 +520,7 @@ impl<'a> Reader<'a> {
 
     /// Reads the parts of `who`, or else those of the whole system. Leaves out a part that it
     /// lacks.
-    pub fn lines(&self, who: Option<Address>, parts: &[Part]) -> Vec<Line> {
+    pub(crate) fn lines(&self, who: Option<Address>, parts: &[Part]) -> Vec<Line> {
         let mut lines = Vec::new();
         for part in parts {
             for line in self.part_lines(who, part) {

@@ -74,7 +74,7 @@ pub struct Scene {
     /// The incident so far, if the cast shows one.
     pub day: Option<Day>,
     /// The roles, zones and other names that this run can show, for checking claims.
-    pub vocabulary: Arc<Vocabulary>,
+    pub(crate) vocabulary: Arc<Vocabulary>,
 }
 
 /// A label on some nodes, such as those of a quorum.
@@ -237,7 +237,7 @@ impl Actor {
 }
 
 impl Row {
-    pub fn new(from: usize, to: Vec<(usize, Option<DropPoint>)>, label: String) -> Row {
+    pub(crate) fn new(from: usize, to: Vec<(usize, Option<DropPoint>)>, label: String) -> Row {
         Row {
             from,
             to,
@@ -264,7 +264,7 @@ impl Row {
 
 impl Line {
     /// Makes a line that shows a count.
-    pub fn new(id: &str, label: &str, cell: Cell, width: usize) -> Line {
+    pub(crate) fn new(id: &str, label: &str, cell: Cell, width: usize) -> Line {
         Line {
             id: id.to_owned(),
             label: label.to_owned(),
@@ -290,7 +290,7 @@ impl Line {
         }
     }
 
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         format!("{} {}", self.label, self.value()).trim().to_owned()
     }
 }
@@ -337,7 +337,7 @@ impl Scene {
     }
 
     /// Returns what the scene shows for an id such as `n1.role`, `chart.served` or `failure`.
-    pub fn value(&self, id: &str) -> Option<String> {
+    pub(crate) fn value(&self, id: &str) -> Option<String> {
         if let Some(mark) = self.marks.iter().find(|mark| mark.label == id) {
             return Some(self.marked(mark));
         }
@@ -466,7 +466,10 @@ impl Picture {
     }
 
     /// Lists the value of `target` in each run that it is about.
-    pub fn values<'a>(&'a self, target: &'a str) -> impl Iterator<Item = Option<String>> + 'a {
+    pub(crate) fn values<'a>(
+        &'a self,
+        target: &'a str,
+    ) -> impl Iterator<Item = Option<String>> + 'a {
         self.scenes_about(target).map(|(scene, id)| scene.value(id))
     }
 

@@ -137,7 +137,7 @@ impl Player {
     }
 
     /// Returns the index of the current beat among all.
-    pub fn index(&self) -> usize {
+    pub(crate) fn index(&self) -> usize {
         self.first + self.turns.len() - 1
     }
 
@@ -209,7 +209,7 @@ impl Player {
     }
 
     /// Plays on to a beat with the right answers, and returns it with its own answer played.
-    pub fn solved_turn(&mut self, index: usize) -> &Turn {
+    pub(crate) fn solved_turn(&mut self, index: usize) -> &Turn {
         // Jump to the start of the beat's run if the beat is before the known turns, or if its run
         // starts later than the next beat.
         if index < self.first || self.lesson.start_of_run(index) > self.index() + 1 {
@@ -249,7 +249,7 @@ impl Player {
     }
 
     /// Returns the place of the next beat, if there is one.
-    pub fn following(&self) -> Option<Place> {
+    pub(crate) fn following(&self) -> Option<Place> {
         self.lesson.beats().nth(self.index() + 1).map(|(place, _)| place)
     }
 

@@ -139,12 +139,12 @@ fn change_label(previous: &Line, line: &Line) -> String {
 }
 
 impl Recorder {
-    pub fn new(title: String, vocabulary: Vocabulary) -> Recorder {
+    pub(crate) fn new(title: String, vocabulary: Vocabulary) -> Recorder {
         Recorder { title, vocabulary: Arc::new(vocabulary), ..Recorder::default() }
     }
 
     /// Lists the headings of the protocol's table at this moment.
-    pub fn headings(&self, session: &Session) -> Vec<String> {
+    pub(crate) fn headings(&self, session: &Session) -> Vec<String> {
         match Reader::new(session, &self.tally, &self.faults).body() {
             Some(Body::Table(table)) => {
                 table.columns.iter().map(|column| column.heading.clone()).collect()
@@ -153,20 +153,20 @@ impl Recorder {
         }
     }
 
-    pub fn count_from_here(&mut self, session: &Session) {
+    pub(crate) fn count_from_here(&mut self, session: &Session) {
         self.tally.restart(session);
     }
 
     /// Forgets the messages and changes so far. `filters` replace those of the cast, unless there
     /// are none.
-    pub fn show(&mut self, filters: Vec<String>) {
+    pub(crate) fn show(&mut self, filters: Vec<String>) {
         self.begin_moves();
         self.messages.rows.clear();
         self.messages.show_filters = filters;
     }
 
     /// Forgets what the step before has shown and counted.
-    pub fn begin_step(&mut self, session: &Session) {
+    pub(crate) fn begin_step(&mut self, session: &Session) {
         self.count_from_here(session);
         self.shown.clear();
         self.request = OneRequest::default();
@@ -175,7 +175,7 @@ impl Recorder {
 
     /// Marks the rows so far as old, and remembers each part's value, to show what the coming moves
     /// change.
-    pub fn begin_moves(&mut self) {
+    pub(crate) fn begin_moves(&mut self) {
         self.messages.mark_rows_as_old();
         self.first_new = self.next;
         let states = self.shown.iter().filter(|(_, line)| line.is_state);
@@ -183,7 +183,7 @@ impl Recorder {
     }
 
     /// Passes over the records so far, and forgets the rows.
-    pub fn skip(&mut self, session: &Session) {
+    pub(crate) fn skip(&mut self, session: &Session) {
         for record in records_since(session, self.next) {
             self.history.observe(record);
         }
@@ -339,7 +339,7 @@ impl Recorder {
 
     /// Reads what the step's cast shows of the run now. `stored` is the incident so far, if it is
     /// read from a stored run and the session is not being simulated.
-    pub fn capture(
+    pub(crate) fn capture(
         &mut self,
         session: &Session,
         step: &Step,

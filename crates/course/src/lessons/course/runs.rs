@@ -473,7 +473,12 @@ impl Run {
 
 impl Runs {
     /// Starts a run for each variant, and plays the step's setup unseen.
-    pub fn start(lesson: &Lesson, step: &Step, variants: &[Variant], meter: &Meter) -> Started {
+    pub(crate) fn start(
+        lesson: &Lesson,
+        step: &Step,
+        variants: &[Variant],
+        meter: &Meter,
+    ) -> Started {
         let mut runs = Runs {
             runs: variants.iter().map(|variant| Run::new(lesson, step, variant, meter)).collect(),
         };
@@ -497,21 +502,21 @@ impl Runs {
     }
 
     /// Lets the runs report to another meter from now on.
-    pub fn report_to(&mut self, meter: &Meter) {
+    pub(crate) fn report_to(&mut self, meter: &Meter) {
         for run in &mut self.runs {
             run.meter = meter.clone();
         }
     }
 
     /// Forgets the messages and counts of the step before.
-    pub fn begin_step(&mut self) {
+    pub(crate) fn begin_step(&mut self) {
         for run in &mut self.runs {
             run.recorder.begin_step(&run.session);
         }
     }
 
     /// Plays the moves that are written at `path`.
-    pub fn play(
+    pub(crate) fn play(
         &mut self,
         lesson: &Lesson,
         step: &Step,

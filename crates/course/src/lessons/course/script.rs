@@ -21,7 +21,7 @@ const CHECKPOINT_ACTIONS: usize = 16;
 
 /// The script line, injected fault or changed switch that a segment shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Subject {
+pub(crate) enum Subject {
     Line(Sentence),
     Fault(FaultId),
     Switch(&'static str, bool),
@@ -29,11 +29,11 @@ pub enum Subject {
 
 #[derive(Clone, Debug)]
 pub struct Segment {
-    pub subject: Subject,
+    pub(crate) subject: Subject,
     /// The script's own words for it, if it has any.
-    pub caption: String,
+    pub(crate) caption: String,
     /// What the fault that it injects or heals has done by then.
-    pub effect: String,
+    pub(crate) effect: String,
     /// The index of its action, which the segments of that action's rules share.
     action: usize,
     /// Set if the segment shows a single picture, and not an animation.
@@ -51,7 +51,7 @@ enum Still {
 
 impl Segment {
     /// Returns a segment that shows only the last picture of this one.
-    pub fn end(&self) -> Segment {
+    pub(crate) fn end(&self) -> Segment {
         Segment { still: self.still.clone().or(Some(Still::Whole)), ..self.clone() }
     }
 }
@@ -135,19 +135,19 @@ struct RecordedAction {
 
 /// The run of a script, from which any segment can be recorded.
 #[derive(Debug)]
-pub struct ScriptRun {
+pub(crate) struct ScriptRun {
     /// The state before every `CHECKPOINT_ACTIONS`th action, as far as it is known. Never empty.
     checkpoints: Vec<Cursor>,
     latest: Option<RecordedAction>,
 }
 
 impl ScriptRun {
-    pub fn new(scenario: &Scenario, seed: u64) -> ScriptRun {
+    pub(crate) fn new(scenario: &Scenario, seed: u64) -> ScriptRun {
         ScriptRun { checkpoints: vec![Cursor::new(scenario, seed)], latest: None }
     }
 
     /// Lists the segments. Also returns the run at their end.
-    pub fn segments(&self) -> (Vec<Segment>, Session) {
+    pub(crate) fn segments(&self) -> (Vec<Segment>, Session) {
         let mut cursor = self.checkpoints[0].clone();
         cursor.detail = Detail::Rules;
 
@@ -193,7 +193,7 @@ impl ScriptRun {
     }
 
     /// Records one of the `segments`. Returns at least one frame, and the run at its end.
-    pub fn frames(&mut self, segment: &Segment) -> (Vec<Picture>, Session) {
+    pub(crate) fn frames(&mut self, segment: &Segment) -> (Vec<Picture>, Session) {
         let recorded = self.record_action(segment.action);
         let recorded = self.latest.insert(recorded);
 

@@ -155,7 +155,7 @@ pub(super) struct Cursor {
 }
 
 impl Cursor {
-    pub fn new(scenario: &Scenario, seed: u64) -> Cursor {
+    pub(crate) fn new(scenario: &Scenario, seed: u64) -> Cursor {
         let line_times: Vec<Instant> = scenario
             .scheduled_lines()
             .filter(|line| line.at > Instant::ZERO && line.line.sentence != Sentence::StartClock)
@@ -270,7 +270,7 @@ impl Cursor {
         }
     }
 
-    pub fn caption(&self, cue: &ScriptLine) -> String {
+    pub(crate) fn caption(&self, cue: &ScriptLine) -> String {
         self.session
             .scenario()
             .script_lines()
@@ -280,7 +280,7 @@ impl Cursor {
     }
 
     /// Describes what the fault that an action injects or heals has done so far.
-    pub fn effect(&self, subject: &Subject) -> Option<String> {
+    pub(crate) fn effect(&self, subject: &Subject) -> Option<String> {
         let (Subject::Fault(id) | Subject::Line(Sentence::Heal(id))) = subject else { return None };
         let (fault, _) = self.session.faults().into_iter().find(|(fault, _)| fault.id == *id)?;
         Some(fault_descriptions::describe_effect(&self.session, &fault))
@@ -307,7 +307,7 @@ impl Cursor {
         Action { subject, caption, rules, frames }
     }
 
-    pub fn next_action(&mut self) -> Option<Action> {
+    pub(crate) fn next_action(&mut self) -> Option<Action> {
         if let Some(action) = self.next_line() {
             return Some(action);
         }

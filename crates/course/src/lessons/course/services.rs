@@ -142,7 +142,7 @@ impl Graph<'_> {
         states.all(|state| state == first).then_some(first)
     }
 
-    pub fn actor(&self, name: &str, parts: &[Part]) -> Actor {
+    pub(crate) fn actor(&self, name: &str, parts: &[Part]) -> Actor {
         let addresses = instances(&self.flow.layout, name);
         let lines = parts.iter().filter_map(|part| self.lines(&addresses, part)).flatten();
         let state = self.common_state(&addresses).unwrap_or(ProcessState::Up);
@@ -151,7 +151,7 @@ impl Graph<'_> {
 }
 
 impl Traffic {
-    pub fn observe(&mut self, session: &Session, record: &Record) {
+    pub(crate) fn observe(&mut self, session: &Session, record: &Record) {
         self.meter.observe(|address| Some(meter_index(address)), record);
 
         let (EventKind::Delivered { from, .. } | EventKind::Dropped { from, .. }) = record.what
@@ -212,7 +212,7 @@ impl Traffic {
         Some(arrow)
     }
 
-    pub fn arrows(&self, graph: &Graph<'_>, actors: &[Actor]) -> Vec<Row> {
+    pub(crate) fn arrows(&self, graph: &Graph<'_>, actors: &[Actor]) -> Vec<Row> {
         let mut arrows = Vec::new();
         for from in 0..actors.len() {
             for to in 0..actors.len() {

@@ -66,7 +66,7 @@ pub(super) struct Tally {
 
 impl Tally {
     /// Resets the `counts`, and keeps everything else.
-    pub fn restart(&mut self, session: &Session) {
+    pub(crate) fn restart(&mut self, session: &Session) {
         self.counts = Counts {
             since: session.clock(),
             first_record: session.next_record(),
@@ -74,7 +74,7 @@ impl Tally {
         };
     }
 
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         let Some(who) = record.who else { return };
         let cause = record.because.first().map(|parent| parent.id());
         match record.what {

@@ -39,8 +39,8 @@ pub struct Turn {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Chosen {
     /// The index of the option or action.
-    pub choice: usize,
-    pub is_right: bool,
+    pub(crate) choice: usize,
+    pub(crate) is_right: bool,
 }
 
 /// Starts new runs and plays the step's setup. Tells the meter to expect the `next_moves` too.
@@ -172,12 +172,12 @@ impl Turn {
     }
 
     /// Returns the first of the runs, before or after the choice that was played.
-    pub fn session(&self, is_before: bool) -> &Session {
+    pub(crate) fn session(&self, is_before: bool) -> &Session {
         &self.runs_at(is_before)[0].session
     }
 
     /// Lists the runs with their titles, before or after the choice that was played.
-    pub fn sessions(&self, is_before: bool) -> Vec<(String, Session)> {
+    pub(crate) fn sessions(&self, is_before: bool) -> Vec<(String, Session)> {
         let runs = self.runs_at(is_before);
         runs.iter().map(|run| (run.recorder.title.clone(), run.session.clone())).collect()
     }

@@ -417,7 +417,7 @@ impl Usage {
     }
 
     /// Plays a whole lesson.
-    pub fn of(lesson: Arc<Lesson>) -> Usage {
+    pub(crate) fn of(lesson: Arc<Lesson>) -> Usage {
         let mut usage = Usage::new(lesson.clone());
         Player::visit_all(lesson, &mut |player, outcomes| usage.observe(player, outcomes));
         usage

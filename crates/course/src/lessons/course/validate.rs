@@ -314,7 +314,7 @@ fn check_unique_names(lesson: &Lesson) -> Checked {
 
 impl Lesson {
     /// Puts the named scenarios in place, and refuses a lesson that could not be played.
-    pub fn prepare(&mut self) -> Checked {
+    pub(crate) fn prepare(&mut self) -> Checked {
         let beats = self.beats().count();
         let message = format!("the lesson has {beats} beats");
         require(beats <= BEATS_MAX, &[Field("steps")], message, format!("at most {BEATS_MAX}"))?;

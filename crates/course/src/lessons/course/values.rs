@@ -34,7 +34,7 @@ pub enum Values {
 
 /// The values that depend on the run.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Vocabulary {
+pub(crate) struct Vocabulary {
     nodes: u16,
     roles: Vec<String>,
     zones: Vec<String>,
@@ -43,7 +43,7 @@ pub struct Vocabulary {
 }
 
 impl Vocabulary {
-    pub fn new(session: &Session, faults: Vec<String>) -> Vocabulary {
+    pub(crate) fn new(session: &Session, faults: Vec<String>) -> Vocabulary {
         let scenario = session.scenario();
         let places = locations_and_versions(scenario);
         let words = &scenario.protocol.entry().terminology;
@@ -131,7 +131,7 @@ pub(super) struct Range<'a> {
 
 impl Range<'_> {
     /// Lists the values, or their forms.
-    pub fn names(&self) -> Vec<&str> {
+    pub(crate) fn names(&self) -> Vec<&str> {
         let words = match self.values {
             Values::OneOf(forms) | Values::ListOf(forms) => return forms.to_vec(),
             Values::Measure | Values::Fixed => return Vec::from_iter(self.shown),
@@ -147,7 +147,7 @@ impl Range<'_> {
     }
 
     /// Returns whether the part can ever have this value.
-    pub fn contains(&self, value: &str) -> bool {
+    pub(crate) fn contains(&self, value: &str) -> bool {
         if self.shown == Some(value) {
             return true;
         }
@@ -174,7 +174,7 @@ impl Range<'_> {
     }
 
     /// Returns whether the part is a number that can be compared with `bound`.
-    pub fn is_comparable_with(&self, bound: &str) -> bool {
+    pub(crate) fn is_comparable_with(&self, bound: &str) -> bool {
         let Some(size) = number(bound).filter(|size| *size >= 0.0) else { return false };
         match self.values {
             Values::OneOf(forms) => {
@@ -193,7 +193,7 @@ impl Range<'_> {
     }
 
     /// Says what to write instead.
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let names = self.names();
         let examples: Vec<String> =
             names.iter().map(|form| form.replace('#', "2").replace(['@', '$'], "A")).collect();

@@ -13,13 +13,13 @@ pub struct QuestionRef<'a> {
     /// Name of the exercise step that asks the question.
     pub name: &'a str,
     /// Text of the question.
-    pub question: &'a str,
+    pub(crate) question: &'a str,
     /// The answer options.
     pub options: &'a [Choice],
     /// Whether the learner is asked for a one-line reason.
-    pub reason: bool,
+    pub(crate) reason: bool,
     /// Label for the question in the exercise's summary.
-    pub short: Option<&'a str>,
+    pub(crate) short: Option<&'a str>,
 }
 
 impl Exercise {
@@ -35,7 +35,7 @@ impl Exercise {
 
     /// If the step at index `at` asks for a prediction, returns the index of the `Explain` step
     /// that compares the prediction with the outcome.
-    pub fn explain_step_index(&self, at: usize) -> Option<usize> {
+    pub(crate) fn explain_step_index(&self, at: usize) -> Option<usize> {
         let name = self.steps()[at].name();
         let reveals_outcome = |step: &ExerciseStep| match step {
             ExerciseStep::Explain(explain) => explain.compares.as_deref() == Some(name),
@@ -46,7 +46,7 @@ impl Exercise {
 
     /// Returns whether the linter reports unverified node names or numbers as errors instead of
     /// warnings. It does so from format version 2 onward.
-    pub fn is_strict(&self) -> bool {
+    pub(crate) fn is_strict(&self) -> bool {
         self.version.is_some_and(|version| version >= 2)
     }
 
@@ -80,7 +80,7 @@ impl ExerciseStep {
     }
 
     /// Returns the on-screen label for this kind of exercise step, such as `predict`.
-    pub const fn label(&self) -> &'static str {
+    pub(crate) const fn label(&self) -> &'static str {
         match self {
             ExerciseStep::Say(_) => "read",
             ExerciseStep::Predict(_) => "predict",
@@ -96,7 +96,7 @@ impl ExerciseStep {
 
     /// Returns the name of the earlier exercise step or comparison run whose simulation this step
     /// continues, if it specifies one.
-    pub fn from(&self) -> Option<&str> {
+    pub(crate) fn from(&self) -> Option<&str> {
         let from = match self {
             ExerciseStep::Say(say) => &say.from,
             ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => &question.from,
@@ -112,7 +112,7 @@ impl ExerciseStep {
 
     /// Returns the separate run that this step's question is about, or `None` if the step uses the
     /// exercise's run.
-    pub const fn scene(&self) -> Option<&Scene> {
+    pub(crate) const fn scene(&self) -> Option<&Scene> {
         match self {
             ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
                 question.scene.as_ref()
@@ -121,7 +121,7 @@ impl ExerciseStep {
         }
     }
 
-    pub const fn scene_mut(&mut self) -> Option<&mut Scene> {
+    pub(crate) const fn scene_mut(&mut self) -> Option<&mut Scene> {
         match self {
             ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
                 question.scene.as_mut()
@@ -131,14 +131,14 @@ impl ExerciseStep {
     }
 
     /// Returns whether the step has a right answer that counts towards the score.
-    pub fn is_question(&self) -> bool {
+    pub(crate) fn is_question(&self) -> bool {
         self.question().is_some()
             || matches!(self, ExerciseStep::Label(_) | ExerciseStep::Classify(_))
     }
 
     /// Returns the question's introductory text for spaced review, where it is asked without the
     /// exercise steps that lead up to it.
-    pub fn review_intro(&self) -> Option<&str> {
+    pub(crate) fn review_intro(&self) -> Option<&str> {
         match self {
             ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
                 question.context.as_deref()
@@ -169,7 +169,7 @@ impl ExerciseStep {
 impl Question {
     /// Returns this question as a `QuestionRef`, the view shared by all kinds of exercise step that
     /// ask a question.
-    pub fn to_ref(&self) -> QuestionRef<'_> {
+    pub(crate) fn to_ref(&self) -> QuestionRef<'_> {
         QuestionRef {
             name: &self.name,
             question: &self.question,
@@ -182,7 +182,7 @@ impl Question {
 
 impl Compare {
     /// Returns the question that this step asks about its side-by-side runs, if it has one.
-    pub fn question_ref(&self) -> Option<QuestionRef<'_>> {
+    pub(crate) fn question_ref(&self) -> Option<QuestionRef<'_>> {
         Some(QuestionRef {
             name: &self.name,
             question: self.question.as_deref()?,
@@ -202,7 +202,7 @@ impl Choice {
     }
 
     /// Returns the feedback for choosing this option.
-    pub fn reply(&self) -> &str {
+    pub(crate) fn reply(&self) -> &str {
         match self {
             Choice::Right { reply, .. } | Choice::Wrong { reply, .. } => reply,
         }
@@ -218,7 +218,7 @@ impl Choice {
     }
 
     /// Returns the predicate for the event that confirms or refutes this option.
-    pub fn evidence(&self) -> Option<&Predicate> {
+    pub(crate) fn evidence(&self) -> Option<&Predicate> {
         match self {
             Choice::Right { shown_by, .. } => shown_by.as_ref(),
             Choice::Wrong { refuted_by, .. } => refuted_by.as_ref(),
@@ -230,7 +230,7 @@ impl Choice {
     }
 
     /// Returns the misconception behind a wrong option.
-    pub fn misconception(&self) -> Option<&str> {
+    pub(crate) fn misconception(&self) -> Option<&str> {
         match self {
             Choice::Right { .. } => None,
             Choice::Wrong { misconception, .. } => Some(misconception),
@@ -240,7 +240,7 @@ impl Choice {
 
 impl Key {
     /// Returns the command that injects this key binding's fault into the selected target.
-    pub fn command(&self, selected: Option<&Target>) -> RunCommand {
+    pub(crate) fn command(&self, selected: Option<&Target>) -> RunCommand {
         // The selected node replaces the fault's target, unless the exercise aimed the fault at a
         // group of nodes.
         let default_target =

@@ -82,7 +82,7 @@ pub enum Measure {
 
 impl ExerciseStep {
     /// Returns the diagram that this step specifies, without applying the exercise's default.
-    pub fn picture(&self) -> Option<Picture> {
+    pub(crate) fn picture(&self) -> Option<Picture> {
         match self {
             ExerciseStep::Say(step) => step.picture,
             ExerciseStep::Predict(step) | ExerciseStep::Quiz(step) => step.picture,
@@ -97,7 +97,7 @@ impl ExerciseStep {
     }
 
     /// Returns the metrics that this step specifies.
-    pub fn measures(&self) -> &[Measure] {
+    pub(crate) fn measures(&self) -> &[Measure] {
         match self {
             ExerciseStep::Say(step) => &step.measures,
             ExerciseStep::Predict(step) | ExerciseStep::Quiz(step) => &step.measures,
@@ -117,7 +117,7 @@ impl ExerciseStep {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "Shown")]
-pub enum LiveData {
+pub(crate) enum LiveData {
     /// The values written to one key of the store since a given event, in log order, and what
     /// reads returned.
     Values {

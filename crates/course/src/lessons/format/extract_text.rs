@@ -11,7 +11,7 @@ use super::text_placeholders::{Piece, pieces};
 use super::{Exercise, ExerciseStep};
 
 /// Lists the texts that a learner reads, each with its path in the exercise file.
-pub fn texts(exercise: &Exercise) -> Vec<(Vec<Step>, &str)> {
+pub(crate) fn texts(exercise: &Exercise) -> Vec<(Vec<Step>, &str)> {
     let mut texts = vec![(vec![Field("goal")], exercise.goal.as_str())];
     for (index, step) in exercise.steps().iter().enumerate() {
         for (mut path, text) in step_texts(step) {
@@ -57,13 +57,13 @@ fn step_texts(step: &ExerciseStep) -> Vec<(Vec<Step>, &str)> {
 }
 
 /// The text that a step is mostly made of.
-pub struct MainText<'a> {
+pub(crate) struct MainText<'a> {
     /// Name of the field that holds the text in the exercise file.
     pub field: &'static str,
     pub text: &'a str,
 }
 
-pub fn main_text(step: &ExerciseStep) -> MainText<'_> {
+pub(crate) fn main_text(step: &ExerciseStep) -> MainText<'_> {
     let (field, text) = match step {
         ExerciseStep::Say(say) => ("text", &say.text),
         ExerciseStep::Predict(question) | ExerciseStep::Quiz(question) => {
@@ -82,18 +82,18 @@ pub fn main_text(step: &ExerciseStep) -> MainText<'_> {
 }
 
 /// Returns whether a text contains a hard-coded node, client or monitor name, such as `n1`.
-pub fn contains_address(text: &str) -> bool {
+pub(crate) fn contains_address(text: &str) -> bool {
     words(text).iter().any(|word| address(word).is_some())
 }
 
 /// Parses an address such as `n1`. Rejects a bare number such as `1`, although scenario files
 /// accept one as a node address.
-pub fn address(word: &str) -> Option<Address> {
+pub(crate) fn address(word: &str) -> Option<Address> {
     word.parse().ok().filter(|address: &Address| address.to_string() == word)
 }
 
 /// Splits a text into lower-case words without punctuation. A placeholder becomes one word.
-pub fn words(text: &str) -> Vec<String> {
+pub(crate) fn words(text: &str) -> Vec<String> {
     let pieces = pieces(text).unwrap_or_default().into_iter().map(|piece| match piece {
         Piece::Words(words) => words,
         // Any word will do that the linter does not take for a node or a number.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{Exercise, ExerciseStep, Tag};
 
 /// Number of failure classes that the learner can choose from, one per digit key.
-pub const CLASS_COUNT: usize = 9;
+pub(crate) const CLASS_COUNT: usize = 9;
 
 /// The failure classes, in the order of the digit keys (1 to 9) that inject them.
 const CLASSES_BY_KEY: [Class; CLASS_COUNT] = [
@@ -30,11 +30,11 @@ const CLASSES_BY_KEY: [Class; CLASS_COUNT] = [
 #[serde(deny_unknown_fields)]
 pub struct Classify {
     /// The name of this exercise step.
-    pub name: String,
+    pub(crate) name: String,
     /// ID of the event in the incident's failure cascade that the learner must classify.
-    pub step: String,
+    pub(crate) step: String,
     /// What the learner reads before answering, in Markdown.
-    pub text: String,
+    pub(crate) text: String,
 }
 
 /// An exercise step in which the learner picks changes that might have mitigated an incident
@@ -43,20 +43,20 @@ pub struct Classify {
 #[serde(deny_unknown_fields)]
 pub struct Choose {
     /// The name of this exercise step.
-    pub name: String,
+    pub(crate) name: String,
     /// The task, in Markdown.
-    pub task: String,
+    pub(crate) task: String,
     /// Names of the incident's what-if changes that the learner can choose from.
-    pub offers: Vec<String>,
+    pub(crate) offers: Vec<String>,
     /// Maximum number of changes that the learner may choose.
-    pub budget: usize,
+    pub(crate) budget: usize,
     /// The goal that the rerun must meet: an upper limit for each listed metric of the incident,
     /// keyed by metric name.
-    pub goal: BTreeMap<String, u32>,
+    pub(crate) goal: BTreeMap<String, u32>,
     /// Hints, which are shown on request.
-    pub hints: Vec<String>,
+    pub(crate) hints: Vec<String>,
     /// The reference solution: names of what-if changes that together meet the goal.
-    pub solution: Vec<String>,
+    pub(crate) solution: Vec<String>,
 }
 
 /// Lists the failure classes that the learner can choose from, in the order of their digit keys.
@@ -64,7 +64,7 @@ pub struct Choose {
 ///
 /// Each class is selected by the digit key that normally injects it. If the exercise asks for a
 /// class with no digit key, that class takes the key of a class that it does not ask for.
-pub fn classes(exercise: &Exercise) -> [Class; CLASS_COUNT] {
+pub(crate) fn classes(exercise: &Exercise) -> [Class; CLASS_COUNT] {
     let needed: Vec<Class> =
         exercise.steps().iter().filter_map(|step| right_class(exercise, step)).collect();
     let mut offered = CLASSES_BY_KEY;
@@ -87,7 +87,7 @@ fn right_class(exercise: &Exercise, step: &ExerciseStep) -> Option<Class> {
 
 /// An answer to a `Classify` step.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub struct Classification {
+pub(crate) struct Classification {
     /// Index of the failure class in the result of [`classes`].
     pub class: usize,
     /// Index of the role (fault, error or failure) in [`Tag::ALL`].
@@ -96,17 +96,17 @@ pub struct Classification {
 
 impl Classification {
     /// Packs both indices into the one number that saved progress holds for an answer.
-    pub const fn to_choice(self) -> usize {
+    pub(crate) const fn to_choice(self) -> usize {
         self.class * Tag::ALL.len() + self.role
     }
 
-    pub const fn from_choice(choice: usize) -> Classification {
+    pub(crate) const fn from_choice(choice: usize) -> Classification {
         Classification { class: choice / Tag::ALL.len(), role: choice % Tag::ALL.len() }
     }
 }
 
 /// Returns the correct classification of the event `id` in the incident's failure cascade.
-pub fn right_answer(exercise: &Exercise, id: &str) -> Option<Classification> {
+pub(crate) fn right_answer(exercise: &Exercise, id: &str) -> Option<Classification> {
     let incident = exercise.scenario.incident()?;
     let event = incident.step(incident.step_index(id)?);
     // These are indices into `Tag::ALL`.

@@ -103,19 +103,19 @@ pub enum ExerciseStep {
 #[serde(deny_unknown_fields)]
 pub struct Say {
     /// The name by which later exercise steps refer to this one.
-    pub name: String,
+    pub(crate) name: String,
     /// Name of an earlier exercise step or comparison run. If set, this step continues the
     /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub from: Option<String>,
+    pub(crate) from: Option<String>,
     /// The text, in Markdown.
-    pub text: String,
+    pub(crate) text: String,
     /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub picture: Option<Picture>,
+    pub(crate) picture: Option<Picture>,
     /// Metrics of the run to display prominently during this exercise step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub measures: Vec<Measure>,
+    pub(crate) measures: Vec<Measure>,
 }
 
 /// A multiple-choice question.
@@ -204,10 +204,10 @@ pub struct Task {
     /// Name of an earlier exercise step or comparison run. If set, this step continues the
     /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub from: Option<String>,
+    pub(crate) from: Option<String>,
     /// The node that is selected when the task starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub select: Option<NodeRef>,
+    pub(crate) select: Option<NodeRef>,
     /// Fault-injection key bindings that override the default ones during this task.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keys: Vec<Key>,
@@ -224,10 +224,10 @@ pub struct Task {
     pub solutions: Vec<Vec<Move>>,
     /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub picture: Option<Picture>,
+    pub(crate) picture: Option<Picture>,
     /// Metrics of the run to display prominently during this exercise step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub measures: Vec<Measure>,
+    pub(crate) measures: Vec<Measure>,
 }
 
 /// A custom key binding that injects a fault during an exercise task.
@@ -276,32 +276,32 @@ pub enum Move {
 pub struct Watch {
     /// Name of this exercise step. Later steps use it to refer to the event at which the run
     /// paused.
-    pub name: String,
+    pub(crate) name: String,
     /// Name of an earlier exercise step or comparison run. If set, this step continues the
     /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub from: Option<String>,
+    pub(crate) from: Option<String>,
     /// Text that tells the learner what to look at.
-    pub text: String,
+    pub(crate) text: String,
     /// The condition at which the run pauses.
-    pub until: Predicate,
+    pub(crate) until: Predicate,
     /// Maximum simulated time to wait for the condition.
-    pub limit: Span,
+    pub(crate) limit: Span,
     /// Data from the run to show below the text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub shows: Vec<LiveData>,
+    pub(crate) shows: Vec<LiveData>,
     /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub picture: Option<Picture>,
+    pub(crate) picture: Option<Picture>,
     /// Metrics of the run to display prominently during this exercise step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub measures: Vec<Measure>,
+    pub(crate) measures: Vec<Measure>,
 }
 
 /// Whether an event is a fault, an error or a failure. The answer depends on which component is
 /// regarded as the system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Tag {
+pub(crate) enum Tag {
     /// A fault: the adjudged or hypothesised cause of an error.
     Fault,
     /// An error: the part of the system's state that may lead to a failure.
@@ -312,10 +312,10 @@ pub enum Tag {
 
 impl Tag {
     /// Fault, error and failure, in causal order.
-    pub const ALL: [Tag; 3] = [Tag::Fault, Tag::Error, Tag::Failure];
+    pub(crate) const ALL: [Tag; 3] = [Tag::Fault, Tag::Error, Tag::Failure];
 
     /// Returns `fault`, `error` or `failure`.
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Tag::Fault => "fault",
             Tag::Error => "error",
@@ -330,28 +330,28 @@ impl Tag {
 pub struct Label {
     /// Name by which later exercise steps refer to the event that the learner labels in this step
     /// as a fault, an error or a failure.
-    pub name: String,
+    pub(crate) name: String,
     /// Name of an earlier exercise step or comparison run. If set, this step continues the
     /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub from: Option<String>,
+    pub(crate) from: Option<String>,
     /// The predicate that finds the event that the learner must classify as a fault, an error or a
     /// failure.
-    pub event: Predicate,
+    pub(crate) event: Predicate,
     /// The component from whose viewpoint the learner classifies the event as a fault, an error or
     /// a failure, such as `the disk` or `the replica`.
-    pub boundary: String,
+    pub(crate) boundary: String,
     /// Whether the event is a fault, an error or a failure for the component named in `boundary`.
-    pub answer: Tag,
+    pub(crate) answer: Tag,
     /// Explanation of why the event is a fault, an error or a failure.
-    pub reason: String,
+    pub(crate) reason: String,
     /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub picture: Option<Picture>,
+    pub(crate) picture: Option<Picture>,
     /// Introductory text for spaced review, where the question is asked without the exercise steps
     /// that lead up to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub context: Option<String>,
+    pub(crate) context: Option<String>,
 }
 
 /// A step that explains the events of the run.
@@ -359,39 +359,39 @@ pub struct Label {
 #[serde(deny_unknown_fields)]
 pub struct Explain {
     /// The name by which later exercise steps refer to this one.
-    pub name: String,
+    pub(crate) name: String,
     /// Name of an earlier exercise step or comparison run. If set, this step continues the
     /// simulation from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub from: Option<String>,
+    pub(crate) from: Option<String>,
     /// The text, in Markdown.
     pub text: String,
     /// Events of the run that this exercise step's text refers to. They are listed below the text.
     #[serde(default)]
-    pub events: Vec<Named>,
+    pub(crate) events: Vec<Named>,
     /// Data from the run to show below the text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub shows: Vec<LiveData>,
+    pub(crate) shows: Vec<LiveData>,
     /// Timelines to draw one above another, to compare when an event occurs in several runs. Each
     /// entry gives a timeline's label and the event at which it ends. If that event never occurs,
     /// the timeline says so.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub lanes: Vec<Named>,
+    pub(crate) lanes: Vec<Named>,
     /// Name of an earlier `Predict` step whose answer is shown next to the actual outcome.
     #[serde(default)]
-    pub compares: Option<String>,
+    pub(crate) compares: Option<String>,
     /// The diagram shown during this step. Defaults to the exercise's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub picture: Option<Picture>,
+    pub(crate) picture: Option<Picture>,
     /// Metrics of the run to display prominently during this exercise step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub measures: Vec<Measure>,
+    pub(crate) measures: Vec<Measure>,
 }
 
 /// An event of the run, identified by a predicate and given a name for use in exercise text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Named {
+pub(crate) struct Named {
     /// The name by which placeholders and predicates refer to the event.
     pub name: String,
     /// The predicate that identifies the event.

@@ -7,7 +7,7 @@ use super::{Exercise, ExerciseStep};
 
 /// The simulation state from which an exercise step starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StartState {
+pub(crate) enum StartState {
     /// The start of the exercise.
     Beginning,
     /// The state at the end of the exercise step with this index.
@@ -19,7 +19,7 @@ pub enum StartState {
 
 impl Exercise {
     /// Returns the simulation state from which the exercise step at index `at` starts.
-    pub fn start_state(&self, at: usize) -> StartState {
+    pub(crate) fn start_state(&self, at: usize) -> StartState {
         // A step that explains a comparison starts from the end of its first run.
         if let Some(compared) = self.explained_comparison(at) {
             return StartState::Run(compared, 0);
@@ -36,7 +36,7 @@ impl Exercise {
 
     /// Returns the simulation state that `name` refers to. The name may belong to an exercise step
     /// or to one run of a `Compare` step. Only the steps before index `before` are searched.
-    pub fn resolve_start_state(&self, name: &str, before: usize) -> Option<StartState> {
+    pub(crate) fn resolve_start_state(&self, name: &str, before: usize) -> Option<StartState> {
         for (index, step) in self.steps()[..before].iter().enumerate() {
             if step.name() == name {
                 // The name of an exercise step normally means the state in which that step ended. A
@@ -57,7 +57,7 @@ impl Exercise {
     /// If the step at `at` is an `Explain` step that directly follows a `Compare` step and does not
     /// set `from`, returns the index of that `Compare` step. Its runs stay on screen during the
     /// `Explain` step.
-    pub fn explained_comparison(&self, at: usize) -> Option<usize> {
+    pub(crate) fn explained_comparison(&self, at: usize) -> Option<usize> {
         let ExerciseStep::Explain(explain) = &self.steps()[at] else { return None };
         let previous = at.checked_sub(1)?;
         let follows_comparison = matches!(self.steps()[previous], ExerciseStep::Compare(_));
@@ -66,7 +66,7 @@ impl Exercise {
 
     /// Returns whether the step at `at` works on separate runs, and so leaves the exercise's main
     /// run unchanged.
-    pub fn uses_side_runs(&self, at: usize) -> bool {
+    pub(crate) fn uses_side_runs(&self, at: usize) -> bool {
         let step = &self.steps()[at];
         matches!(step, ExerciseStep::Compare(_) | ExerciseStep::Choose(_))
             || step.scene().is_some()
@@ -75,7 +75,7 @@ impl Exercise {
 
     /// Lists the names of the events recorded by the exercise steps that lead up to the state
     /// `until`.
-    pub fn event_names(&self, until: StartState) -> BTreeSet<&str> {
+    pub(crate) fn event_names(&self, until: StartState) -> BTreeSet<&str> {
         let mut names = BTreeSet::new();
         for state in self.history(until) {
             if let StartState::End(index) = state {
@@ -87,7 +87,7 @@ impl Exercise {
 
     /// Iterates over `state` and the states that it continues from, back to the exercise's
     /// beginning.
-    pub fn history(&self, state: StartState) -> impl Iterator<Item = StartState> {
+    pub(crate) fn history(&self, state: StartState) -> impl Iterator<Item = StartState> {
         std::iter::successors(Some(state), |state| match *state {
             StartState::Beginning => None,
             StartState::End(index) | StartState::Run(index, _) => Some(self.start_state(index)),
@@ -97,7 +97,7 @@ impl Exercise {
 
 impl ExerciseStep {
     /// Lists the names under which this exercise step records events for later steps to refer to.
-    pub fn event_names(&self) -> Vec<&str> {
+    pub(crate) fn event_names(&self) -> Vec<&str> {
         match self {
             ExerciseStep::Do(_)
             | ExerciseStep::Watch(_)
@@ -117,7 +117,7 @@ impl ExerciseStep {
 
     /// Returns the names of the runs that this exercise step shows side by side, if it is a
     /// comparison.
-    pub fn compared_runs(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn compared_runs(&self) -> impl Iterator<Item = &str> {
         let runs = match self {
             ExerciseStep::Compare(compare) => &compare.runs[..],
             _ => &[],

@@ -13,7 +13,7 @@ use crate::lessons::conditions::{Match, NamedEvents};
 
 /// An attribute of an event that a placeholder can refer to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Field {
+pub(crate) enum Field {
     /// The time of the event that the placeholder names, as in `{crash.time}`.
     Time,
     /// The node or client involved in the event, as in `{crash.who}`.
@@ -33,7 +33,7 @@ pub enum Field {
 /// The fields that a placeholder can use, such as `time` in `{crash.time}`. Two are meant for
 /// side-by-side comparisons: `same` is the number of events that the runs share, and `parts` is the
 /// time at which they diverge.
-pub const FIELDS: [(&str, Field); 9] = [
+pub(crate) const FIELDS: [(&str, Field); 9] = [
     ("time", Field::Time),
     ("who", Field::Who),
     ("term", Field::Term),
@@ -47,15 +47,15 @@ pub const FIELDS: [(&str, Field); 9] = [
 
 /// Prefix of a placeholder field that gives the time between two named events. `{b.since.a}` is the
 /// time from event `a` to event `b`.
-pub const SINCE: &str = "since.";
+pub(crate) const SINCE: &str = "since.";
 
 /// The reserved event name `seen`. In feedback on an answer, a placeholder such as `{seen.time}`
 /// refers to the event that confirms or refutes that answer.
-pub const SEEN: &str = "seen";
+pub(crate) const SEEN: &str = "seen";
 /// The name by which placeholders refer to the run's settings: `{run.nodes}`.
-pub const RUN: &str = "run";
+pub(crate) const RUN: &str = "run";
 /// The settings that placeholders can refer to.
-pub const SETTINGS: [&str; 4] = ["nodes", "majority", "seed", "clients"];
+pub(crate) const SETTINGS: [&str; 4] = ["nodes", "majority", "seed", "clients"];
 
 /// A parsed piece of a text template: literal text or a placeholder.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -104,18 +104,18 @@ fn parse_braces(text: &str) -> Option<(Piece<'_>, &str)> {
 }
 
 /// Returns whether a name consists of letters, digits, `-` and `_`.
-pub fn is_valid_name(name: &str) -> bool {
+pub(crate) fn is_valid_name(name: &str) -> bool {
     !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_'))
 }
 
 /// Looks up a placeholder field, such as `time`, by its name.
-pub fn field(name: &str) -> Option<Field> {
+pub(crate) fn field(name: &str) -> Option<Field> {
     FIELDS.iter().find(|(known, _)| *known == name).map(|(_, field)| *field)
 }
 
 /// The values from which placeholders are filled.
 #[derive(Clone, Copy, Debug)]
-pub struct PlaceholderValues<'a> {
+pub(crate) struct PlaceholderValues<'a> {
     /// The events that exercise steps have recorded, keyed by the name that placeholders use.
     pub named_events: &'a NamedEvents,
     /// The event that confirms or refutes the learner's answer. Placeholders such as `{seen.time}`
@@ -131,7 +131,7 @@ pub const NOTHING: &str = "(not in this run)";
 impl PlaceholderValues<'_> {
     /// Fills a template's placeholders. Also returns those that could not be filled, which are
     /// replaced by `NOTHING`.
-    pub fn fill(&self, text: &str) -> (String, Vec<String>) {
+    pub(crate) fn fill(&self, text: &str) -> (String, Vec<String>) {
         let mut missing = Vec::new();
         let mut filled = String::with_capacity(text.len());
         // Parsing an exercise rejects malformed templates, so the fallback to plain text should
@@ -189,7 +189,7 @@ impl PlaceholderValues<'_> {
 const SECONDS_THRESHOLD: Span = Span::secs(10);
 
 /// Formats a duration for prose: `170 ms`, `1,960 ms`, `12.3 s`.
-pub fn span(span: Span) -> String {
+pub(crate) fn span(span: Span) -> String {
     if span >= SECONDS_THRESHOLD {
         return format!("{:.1} s", span.0 as f64 / 1_000_000.0);
     }

@@ -44,13 +44,13 @@ pub struct Choices {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlaybackProblem {
     /// Index of the exercise step at which the problem occurred.
-    pub step: usize,
-    pub message: TroubleKind,
+    pub(crate) step: usize,
+    pub(crate) message: TroubleKind,
 }
 
 /// A way in which a run can fail to match its exercise.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum TroubleKind {
+pub(crate) enum TroubleKind {
     /// A task's goal already holds before any action.
     DoneBefore,
     /// The reference solution with this index does not meet its task's goal.
@@ -77,9 +77,9 @@ pub struct Transcript {
     /// The learner progress that this playthrough would save.
     pub progress: LessonProgress,
     /// Position of the simulation when the playthrough ended.
-    pub end: Start,
+    pub(crate) end: Start,
     /// Hash of the run's whole trace.
-    pub digest: u64,
+    pub(crate) digest: u64,
 }
 
 impl Transcript {
@@ -115,7 +115,7 @@ pub(super) struct Autoplayer {
 }
 
 impl Autoplayer {
-    pub fn new(exercise: &Exercise, choices: Choices) -> Autoplayer {
+    pub(crate) fn new(exercise: &Exercise, choices: Choices) -> Autoplayer {
         let (mut tutor, session) =
             Tutor::start_unshuffled(exercise.clone(), LessonProgress::default());
         // Turn off the tutor's look-ahead simulation. Only the UI needs it, to choose a playback
@@ -143,7 +143,7 @@ impl Autoplayer {
     }
 
     /// Performs the learner's actions for the current step. Breaks if the exercise cannot continue.
-    pub fn play_step(&mut self) -> ControlFlow<()> {
+    pub(crate) fn play_step(&mut self) -> ControlFlow<()> {
         self.step_index = self.tutor.step_index();
         let step = self.tutor.current_step().clone();
         match &step {
@@ -172,7 +172,7 @@ impl Autoplayer {
     }
 
     /// Returns whether playing the step has already moved the tutor on, as a prediction does.
-    pub fn has_left_step(&self) -> bool {
+    pub(crate) fn has_left_step(&self) -> bool {
         self.tutor.step_index() != self.step_index
     }
 

@@ -38,7 +38,7 @@ enum Claim {
 }
 
 impl Sizes {
-    pub fn observe(&mut self, scenario: &Scenario) {
+    pub(crate) fn observe(&mut self, scenario: &Scenario) {
         self.clusters.insert(scenario.nodes.into());
         let is_custom = false;
         let protocol = scenario.characteristics(is_custom);
@@ -51,14 +51,14 @@ impl Sizes {
         }
     }
 
-    pub fn extend(&mut self, other: &Sizes) {
+    pub(crate) fn extend(&mut self, other: &Sizes) {
         self.clusters.extend(&other.clusters);
         self.quorums.extend(&other.quorums);
         self.tolerated_crashes.extend(&other.tolerated_crashes);
     }
 
     /// If `words[index]`, which is `number`, is part of a false claim, says what is true instead.
-    pub fn correction(&self, words: &[&str], index: usize, number: usize) -> Option<String> {
+    pub(crate) fn correction(&self, words: &[&str], index: usize, number: usize) -> Option<String> {
         let claim = claim_at(words, index)?;
         let cluster = *self.clusters.last()?;
         let is_majority = self.clusters.iter().any(|nodes| nodes / 2 + 1 == number);
@@ -83,7 +83,7 @@ impl Sizes {
     }
 
     /// Returns whether a text introduces this number of nodes as another cluster than the run's.
-    pub fn is_other_cluster(&self, words: &[&str], index: usize, number: usize) -> bool {
+    pub(crate) fn is_other_cluster(&self, words: &[&str], index: usize, number: usize) -> bool {
         let is_size = match (&words[..index], &words[index + 1..]) {
             ([.., "quorum" | "votes", "of"], _) => false,
             ([.., "with" | "of" | "in" | "among"], [unit, ..]) => NODE_WORDS.contains(unit),

@@ -137,7 +137,7 @@ impl Facts {
 }
 
 /// Lists the hard-coded node names and numbers in the exercise's texts that its runs contradict.
-pub fn check(exercise: &Exercise) -> Vec<Problem> {
+pub(crate) fn check(exercise: &Exercise) -> Vec<Problem> {
     let mut facts_by_step = vec![Facts::default(); exercise.steps().len()];
     visit_pages::visit_all_pages(exercise, &mut |tutor, session| {
         facts_by_step[tutor.step_index].observe(tutor, session);

@@ -24,10 +24,10 @@ use crate::lessons::LessonFile;
 
 /// Maximum number of words that an exercise step may show before the learner acts (about half a
 /// minute of reading).
-pub const PAGE_WORDS_MAX: usize = 80;
+pub(crate) const PAGE_WORDS_MAX: usize = 80;
 /// Assumed reading speed. It is deliberately low, because not all learners read in their first
 /// language.
-pub const WORDS_PER_MINUTE: usize = 200;
+pub(crate) const WORDS_PER_MINUTE: usize = 200;
 
 /// Lints the source text of a lesson or an exercise. Returns no reports if it is valid.
 pub fn lint(name: &str, text: &str) -> Vec<Report> {

@@ -9,9 +9,9 @@ use crate::lessons::format::extract_text::texts;
 use crate::lessons::parse_lesson::read_with_problems;
 
 /// Recommended maximum number of words that an exercise's step shows before the learner acts.
-pub const STEP_WORDS_MAX: usize = 60;
+pub(crate) const STEP_WORDS_MAX: usize = 60;
 /// Recommended maximum number of words in a sentence.
-pub const SENTENCE_WORDS_MAX: usize = 25;
+pub(crate) const SENTENCE_WORDS_MAX: usize = 25;
 
 /// Phrases to avoid, each with a suggested replacement.
 const DISCOURAGED_PHRASES: [(&str, &str); 28] = [

@@ -49,7 +49,7 @@ const SALT_MAX: u64 = 1 << 20;
 
 impl LessonProgress {
     /// Returns the learner's salt, or 0 if they have none.
-    pub fn salt(&self) -> u32 {
+    pub(crate) fn salt(&self) -> u32 {
         let stored = self.answers.get(SALT).and_then(|answer| answer.choice);
         stored.map_or(0, |salt| (salt as u64 % SALT_MAX) as u32)
     }
@@ -69,12 +69,12 @@ impl LessonProgress {
     }
 
     /// Returns the number of the attempt in progress, from 1.
-    pub const fn attempt(&self) -> u32 {
+    pub(crate) const fn attempt(&self) -> u32 {
         self.finished.saturating_add(1)
     }
 
     /// Saves an answer, unless its question has already been answered in that attempt.
-    pub fn record_answer(&mut self, attempt: u32, step: &str, answer: &Answer) {
+    pub(crate) fn record_answer(&mut self, attempt: u32, step: &str, answer: &Answer) {
         if attempt > 1 {
             let key = format!("{}:{step}", result_key(attempt));
             self.answers.entry(key).or_insert_with(|| answer.clone());
@@ -84,12 +84,12 @@ impl LessonProgress {
     }
 
     /// Returns the first answers of the attempt in progress, by step name.
-    pub fn current_answers(&self) -> BTreeMap<String, Answer> {
+    pub(crate) fn current_answers(&self) -> BTreeMap<String, Answer> {
         self.answers_of(self.attempt())
     }
 
     /// Returns the first answers of an attempt, by step name.
-    pub fn answers_of(&self, attempt: u32) -> BTreeMap<String, Answer> {
+    pub(crate) fn answers_of(&self, attempt: u32) -> BTreeMap<String, Answer> {
         let prefix = if attempt == 1 { String::new() } else { format!("{}:", result_key(attempt)) };
         let mut answers = BTreeMap::new();
         for (key, answer) in &self.answers {
@@ -103,7 +103,7 @@ impl LessonProgress {
     }
 
     /// Returns the names of the steps that were answered in an attempt.
-    pub fn steps_answered_in(&self, attempt: u32) -> Vec<String> {
+    pub(crate) fn steps_answered_in(&self, attempt: u32) -> Vec<String> {
         let mut answers = if attempt == 0 { BTreeMap::new() } else { self.answers_of(attempt) };
         // The first attempt has no keys of its own, and the second fills those that it left free.
         if attempt == 1 {
@@ -115,7 +115,7 @@ impl LessonProgress {
 
     /// Ends the attempt in progress. Only a failure is stored. Earlier releases had no pass mark
     /// and stored no result, so their attempts count as passed.
-    pub fn record_result(&mut self, is_pass: bool) {
+    pub(crate) fn record_result(&mut self, is_pass: bool) {
         if !is_pass {
             self.answers.insert(result_key(self.attempt()), Answer::default());
         }
@@ -123,7 +123,7 @@ impl LessonProgress {
     }
 
     /// Lists whether each answer in the retry of an attempt was right, oldest first.
-    pub fn retry_results(&self, attempt: u32) -> Vec<bool> {
+    pub(crate) fn retry_results(&self, attempt: u32) -> Vec<bool> {
         // Read indices 0, 1, … up to the first that is absent. The map's size is only a bound.
         let answers =
             (0..self.answers.len()).map_while(|index| self.answers.get(&retry_key(attempt, index)));
@@ -131,17 +131,17 @@ impl LessonProgress {
     }
 
     /// Returns the number of questions that the retries of all attempts have asked.
-    pub fn retry_count(&self) -> usize {
+    pub(crate) fn retry_count(&self) -> usize {
         self.answers.keys().filter(|key| !is_step(key) && key.contains(RETRY)).count()
     }
 
-    pub fn record_retry(&mut self, attempt: u32, right: bool) {
+    pub(crate) fn record_retry(&mut self, attempt: u32, right: bool) {
         let key = retry_key(attempt, self.retry_results(attempt).len());
         self.answers.insert(key, Answer { right, ..Answer::default() });
     }
 
     /// Records that the learner has passed, whatever the results of the attempts say.
-    pub fn keep_pass(&mut self) {
+    pub(crate) fn keep_pass(&mut self) {
         if !self.is_passed() {
             self.answers.insert(PASSED.to_owned(), Answer { right: true, ..Answer::default() });
         }

@@ -13,14 +13,14 @@ pub struct Start {
     #[serde(rename = "moves")]
     pub steps: u64,
     /// Virtual time, in microseconds.
-    pub at_us: u64,
+    pub(crate) at_us: u64,
     /// ID of the next trace record.
     pub record: u32,
 }
 
 impl Start {
     /// Captures the current position of `session`.
-    pub fn of(session: &Session) -> Start {
+    pub(crate) fn of(session: &Session) -> Start {
         Start {
             steps: session.position().steps,
             at_us: session.clock().0,
@@ -29,7 +29,7 @@ impl Start {
     }
 
     /// Returns the virtual time at this position in the run.
-    pub const fn at(self) -> Instant {
+    pub(crate) const fn at(self) -> Instant {
         Instant(self.at_us)
     }
 }
@@ -44,15 +44,15 @@ pub struct Step {
     /// The user commands issued during the lesson step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(rename = "acts")]
-    pub commands: Vec<TimedCommand>,
+    pub(crate) commands: Vec<TimedCommand>,
     /// Position of the simulation at the end of the lesson step.
-    pub end: Start,
+    pub(crate) end: Start,
 }
 
 impl Step {
     /// Records the user commands issued since the snapshot `start`, and the current position of
     /// `session`.
-    pub fn of(start: &Session, session: &Session) -> Step {
+    pub(crate) fn of(start: &Session, session: &Session) -> Step {
         let issued = session.commands().iter().filter(|(at, _)| *at > start.clock());
         let commands = issued.map(|(at, command)| (at.0, command.clone())).collect();
         Step { commands, end: Start::of(session) }
@@ -60,13 +60,13 @@ impl Step {
 
     /// Replays the lesson step's user commands on `session`, and advances it to where the step
     /// ended.
-    pub fn again(&self, session: &mut Session) {
+    pub(crate) fn again(&self, session: &mut Session) {
         continue_to(session, &self.commands, self.end);
     }
 }
 
 /// Advances `session` to `end`, applying the user commands up to that time.
-pub fn continue_to(session: &mut Session, commands: &[TimedCommand], end: Start) {
+pub(crate) fn continue_to(session: &mut Session, commands: &[TimedCommand], end: Start) {
     for (at, command) in commands.iter().filter(|(at, _)| *at <= end.at_us) {
         // `Session::apply` schedules a command 1 µs after the current time. Stop 1 µs before `at`,
         // so that the command takes effect exactly at `at`.

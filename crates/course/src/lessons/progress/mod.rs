@@ -21,7 +21,7 @@ use super::conditions::Match;
 /// The version of the progress file format. Version 1 has only some of its fields.
 pub const VERSION: u32 = 2;
 /// Maximum size of a progress file, in bytes. This program never writes a larger one.
-pub const BYTES_MAX: usize = 8 << 20;
+pub(crate) const BYTES_MAX: usize = 8 << 20;
 /// Maximum number of characters stored of the reason that a learner types to justify an answer.
 pub const REASON_CHARS_MAX: usize = 200;
 
@@ -92,12 +92,12 @@ pub struct ResumePoint {
     /// The events that lesson steps have recorded so far, keyed by the name that later steps use
     /// for them.
     #[serde(rename = "marks")]
-    pub named_events: BTreeMap<String, SavedMatch>,
+    pub(crate) named_events: BTreeMap<String, SavedMatch>,
     /// The user commands and final simulation position of each finished lesson step. It is used
     /// instead of `acts` if any step rewound the run, because a single list of commands cannot
     /// express a rewind.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub steps: Vec<Step>,
+    pub(crate) steps: Vec<Step>,
 }
 
 impl ResumePoint {
@@ -140,7 +140,7 @@ impl ResumePoint {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "KeptMatch")]
-pub struct SavedMatch {
+pub(crate) struct SavedMatch {
     record: u32,
     at_us: u64,
     who: Option<Address>,
@@ -269,7 +269,7 @@ impl Progress {
 
 impl LessonProgress {
     /// Merges in other progress for the same lesson.
-    pub fn merge(&mut self, other: LessonProgress) {
+    pub(crate) fn merge(&mut self, other: LessonProgress) {
         let is_passed = self.is_passed() || other.is_passed();
         for (name, answer) in other.answers {
             let first = self.answers.entry(name).or_insert_with(|| answer.clone());
@@ -312,7 +312,7 @@ impl LessonProgress {
     /// Lists the wrong answers, most confident first, because confident errors are the most readily
     /// corrected (Butterfield and Metcalfe 2001).
     #[cfg(test)]
-    pub fn errors(&self) -> Vec<(&str, &Answer)> {
+    pub(crate) fn errors(&self) -> Vec<(&str, &Answer)> {
         let mut wrong = Vec::new();
         for (key, answer) in &self.answers {
             let is_skipped = answer.choice.is_none();

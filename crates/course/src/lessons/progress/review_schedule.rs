@@ -6,7 +6,7 @@ use super::attempts::is_step;
 use super::{Answer, LessonProgress};
 
 /// Maximum review interval, in days.
-pub const INTERVAL_DAYS_MAX: u32 = 64;
+pub(crate) const INTERVAL_DAYS_MAX: u32 = 64;
 
 /// The urgency of a question that was answered correctly and with confidence.
 const MASTERED: u8 = 4;
@@ -16,14 +16,14 @@ const MASTERED: u8 = 4;
 #[serde(deny_unknown_fields)]
 pub struct Due {
     /// The due date, in days since the Unix epoch.
-    pub day: u32,
+    pub(crate) day: u32,
     /// The current review interval: days from the last review to the due date.
     #[serde(rename = "gap")]
-    pub interval_days: u32,
+    pub(crate) interval_days: u32,
 }
 
 /// A question that is due for review.
-pub struct DueQuestion<'a> {
+pub(crate) struct DueQuestion<'a> {
     /// Name of the lesson step that asks the question.
     pub step: &'a str,
     /// The question's rank in the review. 0 is the most urgent.
@@ -50,7 +50,7 @@ impl LessonProgress {
     }
 
     /// Lists the answered questions that are due for review.
-    pub fn due_questions(&self, today: u32) -> impl Iterator<Item = DueQuestion<'_>> {
+    pub(crate) fn due_questions(&self, today: u32) -> impl Iterator<Item = DueQuestion<'_>> {
         self.answers
             .iter()
             .filter(move |(key, answer)| is_step(key) && self.is_due(key, answer, today))

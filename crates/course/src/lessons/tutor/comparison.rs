@@ -26,13 +26,13 @@ use crate::lessons::format::{ExerciseStep, Move};
 #[derive(Clone, Debug)]
 pub struct SideBySideRuns {
     /// The names of all compared runs, including the first (the main session).
-    pub names: Vec<String>,
+    pub(crate) names: Vec<String>,
     /// The compared runs other than the first, which is the main session.
     pub others: Vec<ComparisonRun>,
     /// The nodes that are hidden from the learner.
     pub hidden: Vec<Address>,
     /// Time at which the runs stop.
-    pub stop: Instant,
+    pub(crate) stop: Instant,
     /// Whether the runs have reached their stop time.
     pub(super) has_stopped: bool,
     /// Whether the comparison's stop condition is never met within its time limit.
@@ -112,7 +112,7 @@ impl Preview {
 
 /// Creates one run of a `Compare` step: a copy of `base` at its current time, with the settings and
 /// actions of `run` applied.
-pub fn create_comparison_run(run: &Run, base: &Session) -> Session {
+pub(crate) fn create_comparison_run(run: &Run, base: &Session) -> Session {
     // Changed settings apply from time zero, so the run is simulated again. `as_written` turns
     // `base` into a scenario that includes the learner's commands.
     let changed = run.with.as_ref().and_then(|with| overrides::set(&as_written(base), with).ok());
@@ -129,7 +129,7 @@ pub fn create_comparison_run(run: &Run, base: &Session) -> Session {
 
 /// Applies one scripted action to a session. Key presses are ignored, because only tasks define key
 /// bindings.
-pub fn apply_scripted_action(session: &mut Session, action: &Move) {
+pub(crate) fn apply_scripted_action(session: &mut Session, action: &Move) {
     if let Move::Wait(duration) = action {
         session.advance_to(session.clock() + *duration, u64::MAX);
     } else if let Some(command) = command_of(action, &[], None) {
@@ -179,7 +179,7 @@ impl Tutor {
     }
 
     /// Returns whether side-by-side runs are still advancing towards their stop time.
-    pub fn is_comparison_running(&self) -> bool {
+    pub(crate) fn is_comparison_running(&self) -> bool {
         self.compared_runs.as_ref().is_some_and(|comparison| !comparison.has_stopped)
     }
 

@@ -179,7 +179,7 @@ impl Tutor {
 
     /// Returns the inputs that answer the current `Classify` step, correctly if `is_right` is set.
     /// For any other kind of step, returns `Input::Skip`.
-    pub fn incident_answer(&self, is_right: bool) -> Vec<Input> {
+    pub(crate) fn incident_answer(&self, is_right: bool) -> Vec<Input> {
         let ExerciseStep::Classify(classify) = self.current_step() else {
             return vec![Input::Skip];
         };
@@ -212,7 +212,7 @@ fn describe_unmet_goals(task: &Choose, rerun: &IncidentRun) -> Vec<String> {
 }
 
 impl PageWriter<'_> {
-    pub fn write_classify_step(&mut self, classify: &Classify) {
+    pub(crate) fn write_classify_step(&mut self, classify: &Classify) {
         let incident = self.tutor.incident();
         let Some(index) = incident.step_index(&classify.step) else { return };
         let classes = classes(&self.tutor.exercise);
@@ -247,7 +247,7 @@ impl PageWriter<'_> {
         }
     }
 
-    pub fn write_choose_step(&mut self, task: &Choose) {
+    pub(crate) fn write_choose_step(&mut self, task: &Choose) {
         if self.tutor.step_state != StepState::Open {
             self.write_rerun_result(task);
             return;

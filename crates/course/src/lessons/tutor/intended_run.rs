@@ -125,7 +125,7 @@ impl Tutor {
 
     /// Writes the feedback for each wrong answer, and lists the placeholders that this run cannot
     /// fill. Answers do not affect the run, so one run suffices for all of them.
-    pub fn missing_after_wrong_answers(&self, session: &Session) -> Vec<String> {
+    pub(crate) fn missing_after_wrong_answers(&self, session: &Session) -> Vec<String> {
         let Some(question) = self.current_step().question().or_else(|| self.revealed_prediction())
         else {
             return Vec::new();

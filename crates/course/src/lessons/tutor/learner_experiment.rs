@@ -16,7 +16,7 @@ use crate::lessons::format::text_placeholders::{Field, Piece, SEEN, field, piece
 use crate::lessons::page_content::Block;
 
 /// Returns the letter key (`a`, `b`, …) that runs the experiment with index `index`.
-pub const fn letter(index: usize) -> char {
+pub(crate) const fn letter(index: usize) -> char {
     (b'a' + index as u8) as char
 }
 
@@ -91,7 +91,7 @@ impl Tutor {
     }
 
     /// Runs every experiment of the question, and lists those whose event does not occur.
-    pub fn missing_after_probes(&mut self, session: &mut Session) -> Vec<String> {
+    pub(crate) fn missing_after_probes(&mut self, session: &mut Session) -> Vec<String> {
         let probes = self.current_step().probes().to_vec();
         let mut missing = Vec::new();
         for (index, probe) in probes.iter().enumerate() {
@@ -105,7 +105,11 @@ impl Tutor {
 
     /// Runs the experiment with index `index`, starting from the state in which the question was
     /// asked.
-    pub fn run_probe(&mut self, session: &mut Session, index: usize) -> Result<(), &'static str> {
+    pub(crate) fn run_probe(
+        &mut self,
+        session: &mut Session,
+        index: usize,
+    ) -> Result<(), &'static str> {
         let probe = self.current_step().probes().get(index).ok_or("there is nothing to try")?;
         if self.step_state != StepState::Open {
             return Err("try it before you answer: Backspace withdraws your answer");
@@ -120,7 +124,7 @@ impl Tutor {
 impl PageWriter<'_> {
     /// Appends the question's experiments to the page, with the results of those that the learner
     /// has run.
-    pub fn write_probes(&mut self) {
+    pub(crate) fn write_probes(&mut self) {
         for (index, probe) in self.tutor.current_step().probes().iter().enumerate() {
             let tries = self.fill_placeholders(&probe.label, None);
             let mut found = None;
@@ -137,6 +141,6 @@ impl PageWriter<'_> {
 
 /// Returns the phrase `the event behind "<text>"`, where `text` describes an answer option or
 /// experiment. Lint errors use the phrase when the event that it needs is missing from the run.
-pub fn missing_event_label(text: &str) -> String {
+pub(crate) fn missing_event_label(text: &str) -> String {
     format!("the event behind \"{text}\"")
 }

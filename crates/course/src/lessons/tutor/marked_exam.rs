@@ -17,7 +17,7 @@ use crate::lessons::progress::{Answer, LessonProgress};
 #[derive(Clone, Debug)]
 pub struct MarkedExam {
     /// The number of the attempt, from 1.
-    pub attempt: u32,
+    pub(crate) attempt: u32,
     salt: u32,
     /// The exam with the questions of this attempt, in their order.
     exam: Exercise,

@@ -47,7 +47,7 @@ use super::progress::checkpoint::Step;
 use super::progress::{Answer, LessonProgress};
 
 /// The highest confidence level that a learner can give with an answer (3 means certain).
-pub const CONFIDENCE_MAX: u8 = 3;
+pub(crate) const CONFIDENCE_MAX: u8 = 3;
 
 /// The state of the current exercise step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

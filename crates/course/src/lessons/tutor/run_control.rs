@@ -19,7 +19,7 @@ use crate::lessons::conditions::predicate::Predicate;
 use crate::lessons::format::{ExerciseStep, Key, Move, Task};
 
 /// Simulated time allowed for a task's goal to be met after the last action of a solution.
-pub const GRACE: Span = Span::secs(10);
+pub(crate) const GRACE: Span = Span::secs(10);
 /// The longest fault whose end the tutor waits for when it simulates ahead.
 const FAULT_WAIT_MAX: Span = Span::secs(60);
 
@@ -42,7 +42,7 @@ impl Tutor {
 
     /// If the current question's run keeps playing after the answer to show the outcome, returns
     /// the time at which it stops.
-    pub fn outcome_time(&self) -> Option<Instant> {
+    pub(crate) fn outcome_time(&self) -> Option<Instant> {
         self.current_step().scene()?.until.map(|until| Instant(until.0))
     }
 
@@ -174,7 +174,7 @@ impl Tutor {
     ///
     /// # Errors
     /// Returns a message for the learner if they are not.
-    pub fn may_act(&self, session: &Session) -> Result<(), &'static str> {
+    pub(crate) fn may_act(&self, session: &Session) -> Result<(), &'static str> {
         if self.is_free_play() {
             return Ok(());
         }

@@ -85,7 +85,7 @@ impl Tutor {
         Score { right: cases.right + questions.right, asked: cases.asked + questions.asked }
     }
 
-    pub fn halves(&self) -> Halves {
+    pub(crate) fn halves(&self) -> Halves {
         Halves::tally(self.scored_answers())
     }
 

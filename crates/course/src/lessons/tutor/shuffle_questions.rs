@@ -33,7 +33,7 @@ fn shuffle<T>(items: &mut [T], seed: u64) {
 }
 
 /// Shuffles the options of a question.
-pub fn shuffle_options(step: &mut ExerciseStep, seed: u64) {
+pub(crate) fn shuffle_options(step: &mut ExerciseStep, seed: u64) {
     // Mix in the step's name, so that each question gets a permutation of its own.
     let seed = hash_name(step.name(), seed);
     match step {

@@ -21,7 +21,7 @@ const SEEDS_MAX: u64 = 4;
 
 /// A question that is due for review.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Card {
+pub(crate) struct Card {
     /// Name of the exercise that contains the question.
     pub lesson: String,
     /// Name of the exercise step that asks the question.

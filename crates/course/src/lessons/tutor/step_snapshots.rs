@@ -27,7 +27,7 @@ impl Tutor {
 
     /// Returns the saved snapshot of the simulation that `state` refers to, such as the end of an
     /// earlier exercise step.
-    pub fn snapshot_at(&self, state: StartState) -> &Session {
+    pub(crate) fn snapshot_at(&self, state: StartState) -> &Session {
         let name = match state {
             StartState::Beginning => return &self.lesson_start,
             StartState::End(at) => self.exercise.steps()[at].name(),

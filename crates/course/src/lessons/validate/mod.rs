@@ -27,18 +27,18 @@ use super::format::text_placeholders::{RUN, SEEN, is_valid_name};
 use super::format::{End, Exercise, ExerciseStep, Explain, Key, Label, Move, Task, Watch};
 
 /// Maximum number of steps in an exercise.
-pub const STEPS_MAX: usize = 100;
+pub(crate) const STEPS_MAX: usize = 100;
 /// Maximum duration of an exercise, in minutes. Longer material should be split.
-pub const MINUTES_MAX: u32 = 60;
+pub(crate) const MINUTES_MAX: u32 = 60;
 /// Maximum number of options in a question.
-pub const OPTIONS_MAX: usize = 4;
+pub(crate) const OPTIONS_MAX: usize = 4;
 /// The largest time limit that an exercise step may set for waiting on a condition (`Watch` and
 /// `Compare` steps).
-pub const TIME_LIMIT_MAX: Span = Span::secs(60);
+pub(crate) const TIME_LIMIT_MAX: Span = Span::secs(60);
 /// Maximum number of reference solutions for a task, and of actions in one solution.
-pub const SOLUTIONS_MAX: usize = 16;
+pub(crate) const SOLUTIONS_MAX: usize = 16;
 /// Maximum length of the name of an exercise step, event or run, in characters.
-pub const NAME_CHARS_MAX: usize = 40;
+pub(crate) const NAME_CHARS_MAX: usize = 40;
 
 /// Returns all validation problems of an exercise, in file order.
 pub(super) fn validate_exercise(exercise: &Exercise) -> Vec<Problem> {

@@ -19,11 +19,11 @@ use crate::lessons::format::side_runs::{Compare, Scene};
 use crate::lessons::format::{Key, Move};
 
 /// Maximum number of runs that fit side by side.
-pub const RUNS_MAX: usize = 5;
+pub(crate) const RUNS_MAX: usize = 5;
 
 impl Validator<'_> {
     /// Validates a `Compare` step, which plays several runs side by side.
-    pub fn check_compare_step(&mut self, compare: &Compare, path: &[Step]) {
+    pub(crate) fn check_compare_step(&mut self, compare: &Compare, path: &[Step]) {
         self.check_count(compare.runs.len(), 2..=RUNS_MAX, "runs", &field_path(path, "runs"));
         for (index, run) in compare.runs.iter().enumerate() {
             let run_path = item_path(path, "runs", index);
@@ -67,7 +67,7 @@ impl Validator<'_> {
     }
 
     /// Checks that an exercise step's time limit is positive and at most `TIME_LIMIT_MAX`.
-    pub fn check_time_limit(&mut self, limit: Span, path: &[Step]) {
+    pub(crate) fn check_time_limit(&mut self, limit: Span, path: &[Step]) {
         if limit == Span::ZERO || limit > TIME_LIMIT_MAX {
             let message = format!("`{limit}` is out of range");
             self.report(path, "limit", message, format!("a duration up to {TIME_LIMIT_MAX}"));
@@ -75,7 +75,7 @@ impl Validator<'_> {
     }
 
     /// Validates the separate run that a question is about, if it has one.
-    pub fn check_question_run(&mut self, scene: Option<&Scene>, path: &[Step]) {
+    pub(crate) fn check_question_run(&mut self, scene: Option<&Scene>, path: &[Step]) {
         let Some(scene) = scene else { return };
         let path = field_path(path, "scene");
         // Check node names against the question's own scenario, and restore the count afterwards.
@@ -100,7 +100,7 @@ impl Validator<'_> {
 
     /// Checks that each of a task's key bindings overrides an existing fault-injection key and
     /// defines a valid fault.
-    pub fn check_key_bindings(&mut self, bindings: &[Key], path: &[Step]) {
+    pub(crate) fn check_key_bindings(&mut self, bindings: &[Key], path: &[Step]) {
         for (index, binding) in bindings.iter().enumerate() {
             let path = item_path(path, "keys", index);
             if !is_fault_key(&binding.key) {
@@ -113,7 +113,7 @@ impl Validator<'_> {
     }
 
     /// Validates the experiments that the learner may run before answering a question.
-    pub fn check_probes(&mut self, probes: &[Probe], path: &[Step]) {
+    pub(crate) fn check_probes(&mut self, probes: &[Probe], path: &[Step]) {
         if probes.len() > PROBES_MAX {
             let message = format!("the number of probes, {}, is out of range", probes.len());
             self.report(path, "probes", message, format!("at most {PROBES_MAX}"));

@@ -58,7 +58,7 @@ enum Check {
 
 #[derive(Clone, Debug)]
 pub struct Dealer {
-    pub number: CaseNumber,
+    pub(crate) number: CaseNumber,
     rejected: Vec<Rejection>,
     /// The latest draw. The checks fill in its solution and its answers.
     draft: Option<Case>,

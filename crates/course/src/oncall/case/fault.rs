@@ -150,7 +150,7 @@ impl Fault {
     }
 
     /// Lists the faults of other classes that should look the same from outside.
-    pub fn twin_kinds(&self, system: System) -> Vec<Kind> {
+    pub(crate) fn twin_kinds(&self, system: System) -> Vec<Kind> {
         match self.kind {
             kind if SILENT.contains(&kind) => {
                 SILENT.into_iter().filter(|other| *other != kind).collect()
@@ -169,7 +169,7 @@ impl Fault {
     }
 
     /// Returns a fault of another kind on the same nodes, which looks the same.
-    pub fn twin(&self, kind: Kind) -> Fault {
+    pub(crate) fn twin(&self, kind: Kind) -> Fault {
         let location = match kind {
             Kind::MachineDied | Kind::SendsNothing => Location::Machine,
             Kind::Hang | Kind::LateRestart => Location::Process,
@@ -179,7 +179,7 @@ impl Fault {
     }
 
     /// Returns the fault as the simulator's faults. Only `Unplugged` needs more than one.
-    pub fn specs(&self, system: System) -> Vec<FaultSpec> {
+    pub(crate) fn specs(&self, system: System) -> Vec<FaultSpec> {
         let node = target(&self.nodes);
         let outside = self.everything_else(system);
         // The kind decides whether the strength is a percentage or a delay.
@@ -247,14 +247,14 @@ fn drop_all(from: Target, to: Target) -> FaultSpec {
     FaultSpec::ChannelOmission { from, to, rate: Rate::ALWAYS }
 }
 
-pub fn target(nodes: &[Node]) -> Target {
+pub(crate) fn target(nodes: &[Node]) -> Target {
     match nodes {
         [node] => Target::Node(node.address()),
         _ => Target::Nodes(nodes.iter().map(|node| node.address()).collect()),
     }
 }
 
-pub fn zone_fault(zone: &str, effect: Effect) -> FaultSpec {
+pub(crate) fn zone_fault(zone: &str, effect: Effect) -> FaultSpec {
     domain_fault(Domain::Zone, zone, effect)
 }
 
@@ -263,7 +263,7 @@ fn domain_fault(domain: Domain, name: &str, effect: Effect) -> FaultSpec {
 }
 
 /// Returns a restart of a node's process that takes `down`.
-pub fn restart(system: System, node: Node, down: Span) -> FaultSpec {
+pub(crate) fn restart(system: System, node: Node, down: Span) -> FaultSpec {
     let node = target(&[node]);
     match system {
         System::Store => reboot(node, down),

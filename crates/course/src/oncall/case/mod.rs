@@ -42,7 +42,7 @@ pub struct Case {
 
 /// A fault that looks the same as a real one when the learner arrives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Twin {
+pub(crate) struct Twin {
     /// The index of the real fault in the situation.
     pub fault: usize,
     pub kind: Kind,
@@ -63,7 +63,7 @@ impl Case {
     }
 
     /// Lists the twins of all faults.
-    pub fn twins(&self) -> Vec<Twin> {
+    pub(crate) fn twins(&self) -> Vec<Twin> {
         let mut twins = Vec::new();
         for (fault, answer) in self.answers.iter().enumerate() {
             twins.extend(answer.twins.iter().map(|&kind| Twin { fault, kind }));
@@ -72,7 +72,7 @@ impl Case {
     }
 
     /// Lists the twins that would still look the same at `now`, after the actions of `plan`.
-    pub fn twins_left(&self, plan: &[TimedAction], now: Instant) -> Vec<Twin> {
+    pub(crate) fn twins_left(&self, plan: &[TimedAction], now: Instant) -> Vec<Twin> {
         let mut twins = self.twins();
         // No fault ends while a learner can watch, so only an action can tell two apart.
         if plan.is_empty() || twins.is_empty() {
@@ -135,7 +135,7 @@ pub struct Answer {
 
 impl Answer {
     /// Returns whether the real fault, and not just a twin, belongs to `class`.
-    pub fn meets_definition(&self, class: Class) -> bool {
+    pub(crate) fn meets_definition(&self, class: Class) -> bool {
         class == self.class || Some(class) == self.overlap
     }
 

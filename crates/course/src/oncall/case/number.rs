@@ -8,7 +8,7 @@ use faultlab_sim::rng::mix;
 
 use crate::oncall::{Class, System};
 
-pub const NUMBER_MAX: u32 = 999_999;
+pub(crate) const NUMBER_MAX: u32 = 999_999;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
@@ -21,13 +21,13 @@ pub enum Level {
 }
 
 impl Level {
-    pub const ALL: [Level; 3] = [Level::One, Level::Two, Level::Three];
+    pub(crate) const ALL: [Level; 3] = [Level::One, Level::Two, Level::Three];
 
     pub fn from_number(number: u32) -> Option<Level> {
         Level::ALL.into_iter().find(|level| *level as u32 == number)
     }
 
-    pub const fn faults(self) -> usize {
+    pub(crate) const fn faults(self) -> usize {
         if matches!(self, Level::Three) { 2 } else { 1 }
     }
 }

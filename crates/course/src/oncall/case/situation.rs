@@ -32,7 +32,7 @@ const SPIKE_TIME: Span = Span::millis(1_500);
 #[derive(Clone, Debug)]
 pub struct Situation {
     pub system: System,
-    pub seed: u64,
+    pub(crate) seed: u64,
     /// The store's first leader.
     pub leader: Node,
     /// When the faults begin.
@@ -40,7 +40,7 @@ pub struct Situation {
     /// The faults, with the main one first.
     pub faults: Vec<Fault>,
     /// The latest deploy. It is a decoy unless a fault is in its release.
-    pub deploy: Option<Deploy>,
+    pub(crate) deploy: Option<Deploy>,
     pub restart: Option<DecoyRestart>,
     /// The time of an earlier, harmless doubling of the request rate.
     pub spike: Option<Instant>,
@@ -49,12 +49,12 @@ pub struct Situation {
 /// An earlier restart that has nothing to do with the faults.
 #[derive(Clone, Copy, Debug)]
 pub struct DecoyRestart {
-    pub at: Instant,
+    pub(crate) at: Instant,
     pub node: Node,
 }
 
 impl Situation {
-    pub fn scenario(&self) -> Scenario {
+    pub(crate) fn scenario(&self) -> Scenario {
         self.scenario_with(&self.faults)
     }
 
@@ -115,14 +115,14 @@ impl Situation {
     }
 
     /// Returns the number of faults in the situation's scenario.
-    pub fn fault_count(&self) -> u32 {
+    pub(crate) fn fault_count(&self) -> u32 {
         let ids = (0..self.faults.len()).flat_map(|index| self.fault_ids(index));
         ids.map(|id| id.0).max().unwrap_or(0)
     }
 
     /// Returns the simulator's ids for the parts of the situation's fault at `index`. An id is a
     /// position in the scenario, from 1.
-    pub fn fault_ids(&self, index: usize) -> Vec<FaultId> {
+    pub(crate) fn fault_ids(&self, index: usize) -> Vec<FaultId> {
         let main_id = (self.planned_decoys().len() + self.faults.len()) as u32;
         let mut ids = vec![FaultId(main_id - index as u32)];
         if self.faults[index].kind == Kind::Unplugged {
@@ -137,7 +137,7 @@ impl Situation {
     }
 
     /// Runs the situation up to the last tick before the faults begin.
-    pub fn prelude(&self) -> Run {
+    pub(crate) fn prelude(&self) -> Run {
         let scenario = self.scenario_with(&[]);
         let mut run = Run::new(self.system, &scenario, self.seed);
         run.schedule(build_simulation::journal(&scenario));

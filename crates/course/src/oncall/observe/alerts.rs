@@ -13,7 +13,7 @@ const QUIET_START: Instant = Instant(Span::secs(3).0);
 /// The missed health checks, of the eight in a window, that raise an alert.
 const MISSES_MIN: u32 = 4;
 /// The replication lag, in log entries, that raises an alert.
-pub const LAG_MIN: u32 = 30;
+pub(crate) const LAG_MIN: u32 = 30;
 /// The requests per second that raise an alert.
 const RATE_MIN: u32 = 100;
 

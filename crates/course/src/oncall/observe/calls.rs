@@ -39,7 +39,7 @@ pub(super) struct Calls {
 
 impl Calls {
     /// Processes a trace record of a client.
-    pub fn observe_client(&mut self, record: &Record) {
+    pub(crate) fn observe_client(&mut self, record: &Record) {
         if let EventKind::Client(ClientReport::Saw(attempt)) = record.what
             && let Some(callee) = Node::at(attempt.node)
         {
@@ -54,7 +54,7 @@ impl Calls {
     }
 
     /// Processes a trace record of the service instance `caller`.
-    pub fn observe_instance(&mut self, caller: Node, record: &Record) {
+    pub(crate) fn observe_instance(&mut self, caller: Node, record: &Record) {
         match record.what.call_leg() {
             Some(CallLeg::Request(to, id)) => {
                 if let Some(callee) = Node::at(to) {

@@ -64,20 +64,20 @@ impl Ledger {
         }
     }
 
-    pub const fn acknowledged_writes(&self) -> usize {
+    pub(crate) const fn acknowledged_writes(&self) -> usize {
         self.acknowledged.len()
     }
 
-    pub fn overwritten_writes(&self) -> usize {
+    pub(crate) fn overwritten_writes(&self) -> usize {
         self.acknowledged.iter().filter(|request| self.overwritten.contains(request)).count()
     }
 
-    pub fn has_applied_since(&self, node: Node, since: Instant) -> bool {
+    pub(crate) fn has_applied_since(&self, node: Node, since: Instant) -> bool {
         self.applied.get(&node).is_some_and(|at| *at > since)
     }
 
     /// Returns the stall that began at `at`, if there was one.
-    pub fn stall_from(&self, at: Instant) -> Option<Stall> {
+    pub(crate) fn stall_from(&self, at: Instant) -> Option<Stall> {
         // Ignore commits just after `at`, because entries that a quorum already had are still
         // committed for a moment.
         let ignored_until = at + Span(STALL_MIN.0 / 2);

@@ -22,7 +22,7 @@ pub(super) struct Log {
 
 impl Log {
     /// Appends a line, unless it repeats a recent one. Every start of a process is logged.
-    pub fn write(&mut self, at: Instant, source: Source, event: Logged) {
+    pub(crate) fn write(&mut self, at: Instant, source: Source, event: Logged) {
         let mut recent = self.lines.iter().rev().take_while(|line| at.since(line.at) < THROTTLE);
         let is_repeat = recent.any(|line| line.source == source && line.event == event);
         if !is_repeat || event == Logged::Started {

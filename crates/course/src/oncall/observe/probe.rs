@@ -123,7 +123,7 @@ struct Reply {
 }
 
 impl Run {
-    pub fn probe(&self, probe: Probe) -> Reading {
+    pub(crate) fn probe(&self, probe: Probe) -> Reading {
         match probe {
             Probe::Ping(node) => Reading::Ping(node, self.ping(node)),
             Probe::Peers(node) => Reading::Peers(node, self.ping_from_peers(node)),
@@ -132,7 +132,7 @@ impl Run {
         }
     }
 
-    pub fn ping(&self, node: Node) -> Pings {
+    pub(crate) fn ping(&self, node: Node) -> Pings {
         let replies = self.exchange(&[Link::from_operator(node)], MessageType::Ping).remove(0);
         let mut latencies: Vec<Span> = replies.iter().map(|reply| reply.took).collect();
         Pings { answered: tally(&replies), median: percentile(&mut latencies, 50) }
@@ -140,7 +140,7 @@ impl Run {
 
     /// Pings `node` from each of its peers. The operator would have to log in to a peer to do that,
     /// so a peer's result counts only if the peer answers the operator's own pings.
-    pub fn ping_from_peers(&self, node: Node) -> Vec<PeerPings> {
+    pub(crate) fn ping_from_peers(&self, node: Node) -> Vec<PeerPings> {
         let peers = self.recorder.system.nodes_except(&[node]);
         // Each peer has two links in a row: from the operator to the peer, and from the peer to
         // `node`.
@@ -158,7 +158,7 @@ impl Run {
         results
     }
 
-    pub fn send_requests(&self, node: Node) -> Responses {
+    pub(crate) fn send_requests(&self, node: Node) -> Responses {
         let replies = self.exchange(&[Link::from_operator(node)], MessageType::Read).remove(0);
         let mut responses =
             Responses { timed_out: tally(&replies).missed(), ..Responses::default() };
@@ -188,7 +188,7 @@ impl Run {
     }
 
     /// Compares the committed logs of the replicas that answer a ping.
-    pub fn compare(&self) -> Comparison {
+    pub(crate) fn compare(&self) -> Comparison {
         let links: Vec<Link> = self.recorder.system.nodes().map(Link::from_operator).collect();
         let reachable: Vec<Node> = links
             .iter()

@@ -92,7 +92,7 @@ struct Sample {
 }
 
 impl Recorder {
-    pub fn new(system: System) -> Recorder {
+    pub(crate) fn new(system: System) -> Recorder {
         Recorder {
             system,
             nodes: system.nodes().map(|_| NodeRecords::default()).collect(),
@@ -103,7 +103,7 @@ impl Recorder {
         }
     }
 
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         match record.who {
             Some(Address::Monitor(_)) => self.observe_monitor(record),
             Some(Address::Client(_)) => {
@@ -164,7 +164,7 @@ impl Recorder {
     }
 
     /// Samples the nodes at the start of a tick, and pages if an alert fires.
-    pub fn tick(&mut self, world: &dyn Sim, traffic: &[Traffic], now: Instant) {
+    pub(crate) fn tick(&mut self, world: &dyn Sim, traffic: &[Traffic], now: Instant) {
         for (records, node) in self.nodes.iter_mut().zip(world.scene().nodes) {
             // Use the length of the request queue if the node has one, and else its unread
             // messages.
@@ -185,7 +185,7 @@ impl Recorder {
     }
 
     /// Records a deploy, or its rollback.
-    pub fn deploy(&mut self, deploy: Deploy, at: Instant) {
+    pub(crate) fn deploy(&mut self, deploy: Deploy, at: Instant) {
         let event = if deploy.is_rolled_back { Logged::RolledBack } else { Logged::Deployed };
         for node in &deploy.nodes {
             self.log.write(at, Source::Node(*node), event);
@@ -193,7 +193,7 @@ impl Recorder {
         self.deploy = Some(deploy);
     }
 
-    pub fn telemetry(&self, traffic: &[Traffic], now: Instant) -> Telemetry {
+    pub(crate) fn telemetry(&self, traffic: &[Traffic], now: Instant) -> Telemetry {
         let page = self.page.clone().unwrap_or_default();
         let log = self.log.lines.iter().filter(|line| self.is_collected(line.source, line.at));
         let mut complete_ticks = traffic.to_vec();
@@ -261,13 +261,13 @@ impl Recorder {
     }
 
     /// Counts the health checks of a node that ended after `since`.
-    pub fn checks(&self, node: Node, since: Instant) -> Tally {
+    pub(crate) fn checks(&self, node: Node, since: Instant) -> Tally {
         let newest_first = self.nodes[node.0].checks.iter().rev();
         Tally::count(newest_first.take_while(|check| check.ended > since).map(|check| check.passed))
     }
 
     /// Returns the metrics that a node last reported about itself, unless they are stale.
-    pub fn vitals(&self, node: Node, now: Instant) -> Option<Vitals> {
+    pub(crate) fn vitals(&self, node: Node, now: Instant) -> Option<Vitals> {
         let records = &self.nodes[node.0];
         if now.since(records.last_seen) >= STALE_AFTER {
             return None;
@@ -288,7 +288,7 @@ impl Recorder {
     }
 
     /// Compares the committed logs of the replicas that can be reached.
-    pub fn compare(&self, reachable: &[Node]) -> Comparison {
+    pub(crate) fn compare(&self, reachable: &[Node]) -> Comparison {
         let logs: Vec<&[u64]> =
             reachable.iter().map(|node| &self.nodes[node.0].entries[..]).collect();
         let mut differing = Vec::new();

@@ -14,7 +14,7 @@ use super::telemetry::{Traffic, tick_of};
 use crate::oncall::system::SLO;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub(crate) enum Verdict {
     Ok,
     Slow,
     Failed,
@@ -23,8 +23,8 @@ pub enum Verdict {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadRequest {
-    pub began: Instant,
-    pub ended: Instant,
+    pub(crate) began: Instant,
+    pub(crate) ended: Instant,
 }
 
 #[derive(Clone, Debug)]

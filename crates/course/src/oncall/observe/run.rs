@@ -32,7 +32,7 @@ struct PendingDeploy {
 
 impl Run {
     /// Starts a run without any of the scenario's faults.
-    pub fn new(system: System, scenario: &Scenario, seed: u64) -> Run {
+    pub(crate) fn new(system: System, scenario: &Scenario, seed: u64) -> Run {
         let mut sink = TraceSink::new(TraceLevel::Everything);
         let driver = Driver::new(build_simulation::world(scenario, seed, &mut sink), Vec::new());
         let mut recorder = Recorder::new(system);
@@ -42,17 +42,17 @@ impl Run {
     }
 
     /// Adds inputs, which must lie in the future, to those that are scheduled.
-    pub fn schedule(&mut self, inputs: impl IntoIterator<Item = TimedInput>) {
+    pub(crate) fn schedule(&mut self, inputs: impl IntoIterator<Item = TimedInput>) {
         let pending = self.driver.scheduled_inputs()[self.driver.applied()..].to_vec();
         self.driver.plan(pending.into_iter().chain(inputs));
     }
 
     /// Tells monitoring of a deploy or a rollback that will happen at `at`, the end of a tick.
-    pub fn announce(&mut self, deploy: Deploy, at: Instant) {
+    pub(crate) fn announce(&mut self, deploy: Deploy, at: Instant) {
         self.pending_deploy = Some(PendingDeploy { at, deploy });
     }
 
-    pub fn advance(&mut self, by: Span) {
+    pub(crate) fn advance(&mut self, by: Span) {
         self.advance_to(self.now + by);
     }
 
@@ -93,7 +93,7 @@ impl Run {
     }
 
     /// Runs to `until` as fast as possible, and returns the requests.
-    pub fn finish(mut self, until: Instant) -> Requests {
+    pub(crate) fn finish(mut self, until: Instant) -> Requests {
         self.sink.level = TraceLevel::Milestones;
         self.advance_unmonitored(until, &mut |_, _| {});
         self.requests
@@ -101,7 +101,7 @@ impl Run {
 
     /// Runs until the first alert fires and pages the learner, who is on call. Returns the time of
     /// the page, or `None` if no alert fires by `until`.
-    pub fn advance_to_page(&mut self, until: Instant) -> Option<Instant> {
+    pub(crate) fn advance_to_page(&mut self, until: Instant) -> Option<Instant> {
         while self.recorder.page.is_none() && self.now < until {
             self.advance_one_tick();
         }
@@ -113,7 +113,7 @@ impl Run {
     }
 
     #[cfg(any(test, feature = "testing"))]
-    pub fn digest(&self) -> u64 {
+    pub(crate) fn digest(&self) -> u64 {
         self.driver.world().digest()
     }
 }

@@ -27,7 +27,7 @@ pub struct Telemetry {
     pub firing: Vec<Alert>,
     /// The clients' requests in each tick since the start of the run.
     pub traffic: Vec<Traffic>,
-    pub nodes: Vec<NodeMetrics>,
+    pub(crate) nodes: Vec<NodeMetrics>,
     pub deploy: Option<Deploy>,
     /// The log lines that have reached the log server, oldest first.
     pub log: Vec<LogLine>,
@@ -62,7 +62,7 @@ impl Telemetry {
     }
 
     /// Returns the node that reports itself as the leader, if exactly one does.
-    pub fn leader(&self) -> Option<Node> {
+    pub(crate) fn leader(&self) -> Option<Node> {
         self.system
             .nodes()
             .filter(|node| self.node(*node).vitals.is_some_and(|vitals| vitals.role.is_leading()))
@@ -71,11 +71,11 @@ impl Telemetry {
     }
 
     /// Returns the length of a node's queue, or 0 if it is not known.
-    pub fn queue_length(&self, node: Node) -> u32 {
+    pub(crate) fn queue_length(&self, node: Node) -> u32 {
         self.node(node).vitals.map_or(0, |vitals| vitals.queue)
     }
 
-    pub fn node_with_longest_queue(&self) -> Node {
+    pub(crate) fn node_with_longest_queue(&self) -> Node {
         self.system.nodes().max_by_key(|node| self.queue_length(*node)).unwrap_or(Node(0))
     }
 }
@@ -128,7 +128,7 @@ impl Traffic {
 
     /// Returns whether so many requests are bad that background packet loss cannot explain it: at
     /// least eight, and at least a tenth of those that ended.
-    pub const fn is_harmed(self) -> bool {
+    pub(crate) const fn is_harmed(self) -> bool {
         self.bad() >= 8 && self.bad() * 10 >= self.ended()
     }
 }
@@ -141,7 +141,7 @@ pub struct Tally {
 }
 
 impl Tally {
-    pub fn count(results: impl Iterator<Item = bool>) -> Tally {
+    pub(crate) fn count(results: impl Iterator<Item = bool>) -> Tally {
         let mut tally = Tally::default();
         for has_passed in results {
             tally.add(has_passed);
@@ -149,7 +149,7 @@ impl Tally {
         tally
     }
 
-    pub const fn add(&mut self, has_passed: bool) {
+    pub(crate) const fn add(&mut self, has_passed: bool) {
         self.total += 1;
         if has_passed {
             self.passed += 1;
@@ -172,7 +172,7 @@ pub struct NodeMetrics {
     /// The node's own metrics, or `None` if the monitor has not reached it lately.
     pub vitals: Option<Vitals>,
     /// When the monitor last reached the node.
-    pub last_seen: Instant,
+    pub(crate) last_seen: Instant,
     /// The times at which the process started again.
     pub restarts: Vec<Instant>,
     /// The checks and calls in each tick since the start of the run.
@@ -181,15 +181,15 @@ pub struct NodeMetrics {
 
 impl NodeMetrics {
     /// Returns whether the p99 of the calls to the node exceeds the SLO.
-    pub fn is_slow(&self) -> bool {
+    pub(crate) fn is_slow(&self) -> bool {
         self.p99.is_some_and(|p99| p99 > SLO)
     }
 
-    pub fn fsync(&self) -> Option<Span> {
+    pub(crate) fn fsync(&self) -> Option<Span> {
         self.vitals?.fsync
     }
 
-    pub fn restarts_since(&self, since: Instant) -> usize {
+    pub(crate) fn restarts_since(&self, since: Instant) -> usize {
         self.restarts.iter().filter(|at| **at >= since).count()
     }
 }
@@ -216,12 +216,12 @@ pub struct Vitals {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Deploy {
     pub at: Instant,
-    pub nodes: Vec<Node>,
-    pub is_rolled_back: bool,
+    pub(crate) nodes: Vec<Node>,
+    pub(crate) is_rolled_back: bool,
 }
 
 impl Deploy {
-    pub const fn new(at: Instant, nodes: Vec<Node>) -> Deploy {
+    pub(crate) const fn new(at: Instant, nodes: Vec<Node>) -> Deploy {
         Deploy { at, nodes, is_rolled_back: false }
     }
 }

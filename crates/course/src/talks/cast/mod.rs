@@ -167,7 +167,7 @@ impl RenderedCast {
 }
 
 impl CastPlayer {
-    pub fn lesson(&self) -> Option<&Lesson> {
+    pub(crate) fn lesson(&self) -> Option<&Lesson> {
         let Source::Lesson(player) = &self.source else { return None };
         Some(&player.lesson)
     }

@@ -31,7 +31,7 @@ impl Scenario {
 
     /// Returns why `fault` cannot act in a run that is in the state `snapshot`, as a sentence for
     /// the user. `is_custom` says that a custom protocol runs instead of the scenario's.
-    pub fn refusal(
+    pub(crate) fn refusal(
         &self,
         fault: &FaultSpec,
         snapshot: &WorldSnapshot,

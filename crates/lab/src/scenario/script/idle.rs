@@ -53,7 +53,7 @@ pub fn is_script_over(driver: &Driver, last_line_time: Instant) -> bool {
 }
 
 /// Turns the idle lines into comments.
-pub fn comment_out(scenario: &mut Scenario, seed: u64) {
+pub(crate) fn comment_out(scenario: &mut Scenario, seed: u64) {
     while let Some(found) = find(scenario, seed) {
         let scheduled =
             scenario.scheduled_lines().find(|scheduled| scheduled.line.index == found.index);

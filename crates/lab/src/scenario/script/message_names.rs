@@ -16,7 +16,7 @@ use faultlab_sim::{Address, CallId, MessageSummary, Op, Outcome};
 use crate::scenario::Scenario;
 
 /// Returns the name of a message without any key, value or node, and its abbreviation.
-pub fn plain_label(summary: &MessageSummary) -> Label {
+pub(crate) fn plain_label(summary: &MessageSummary) -> Label {
     match (summary.requested_op(), summary.answers()) {
         (Some(Op::Write { value: DELETED, .. }), _) => ("delete", "delete"),
         (Some(Op::Write { .. }), _) => ("write", "write"),
@@ -26,7 +26,7 @@ pub fn plain_label(summary: &MessageSummary) -> Label {
     }
 }
 
-pub const fn response_label(outcome: Outcome) -> Label {
+pub(crate) const fn response_label(outcome: Outcome) -> Label {
     match outcome {
         Outcome::IN_PART => ("partial response", "partial"),
         Outcome::OLD => ("stale response", "stale"),
@@ -43,7 +43,7 @@ pub const fn response_label(outcome: Outcome) -> Label {
 }
 
 /// Returns the label of a message between nodes. `cause` is the message that it responds to.
-pub fn label(summary: &MessageSummary, cause: Option<&MessageSummary>) -> Label {
+pub(crate) fn label(summary: &MessageSummary, cause: Option<&MessageSummary>) -> Label {
     let kind = summary.kind;
     if *kind == REPORT {
         return ("latency report", "report");
@@ -57,7 +57,7 @@ pub fn label(summary: &MessageSummary, cause: Option<&MessageSummary>) -> Label 
 }
 
 /// Returns what the simulator needs in order to match the names in a script with messages.
-pub fn naming(scenario: &Scenario) -> Naming {
+pub(crate) fn naming(scenario: &Scenario) -> Naming {
     Naming { kinds: scenario.protocol.entry().messages, is_shown_as }
 }
 
@@ -74,7 +74,7 @@ fn is_shown_as(message: &MessageSummary, written: &str) -> bool {
 }
 
 /// Lists the names that the scenario's messages have on screen.
-pub fn current(scenario: &Scenario) -> Vec<&'static str> {
+pub(crate) fn current(scenario: &Scenario) -> Vec<&'static str> {
     let mut names = Vec::new();
     for message in examples(scenario) {
         let (name, _) = plain_label(&message);
@@ -86,7 +86,7 @@ pub fn current(scenario: &Scenario) -> Vec<&'static str> {
 }
 
 /// Returns whether a name can mean any of the scenario's messages.
-pub fn is_known(scenario: &Scenario, written: &str) -> bool {
+pub(crate) fn is_known(scenario: &Scenario, written: &str) -> bool {
     examples(scenario).iter().any(|message| naming(scenario).refers_to(written, message))
 }
 

@@ -34,11 +34,11 @@ use crate::scenario::Scenario;
 pub const SEED: u64 = 1;
 
 /// The start of the name under which a scenario saves a fault that the user injected.
-pub const USER_FAULT_PREFIX: &str = "by-hand-";
+pub(crate) const USER_FAULT_PREFIX: &str = "by-hand-";
 
 /// The start of the comment that gives the seed of a *saved session*, which is a scenario file that
 /// records an interactive run.
-pub const SEED_COMMENT: &str = "// Run this with `--seed ";
+pub(crate) const SEED_COMMENT: &str = "// Run this with `--seed ";
 
 /// Reads the seed of a saved session, even if an editor has moved the comment or changed its
 /// spaces, quotes and dashes.
@@ -65,7 +65,7 @@ pub struct PlannedLine {
     /// The time at which the line runs, or zero if it has none.
     pub at: Span,
     /// The sentence and its caption.
-    pub text: String,
+    pub(crate) text: String,
 }
 
 impl From<String> for PlannedLine {
@@ -82,11 +82,11 @@ impl From<PlannedLine> for String {
 }
 
 impl PlannedLine {
-    pub fn new(at: Span, sentence: &Sentence) -> PlannedLine {
+    pub(crate) fn new(at: Span, sentence: &Sentence) -> PlannedLine {
         PlannedLine { at, text: sentence.to_string() }
     }
 
-    pub fn parts(&self) -> Line<'_> {
+    pub(crate) fn parts(&self) -> Line<'_> {
         let (text, caption) = self.text.split_once("//").unwrap_or((&self.text, ""));
         Line { at: self.at, text: text.trim(), caption: caption.trim() }
     }
@@ -143,7 +143,7 @@ impl Scenario {
     }
 
     /// Returns the fault that a sentence injects, if any.
-    pub fn fault_of(&self, sentence: &Sentence, is_timed: bool) -> Option<FaultSpec> {
+    pub(crate) fn fault_of(&self, sentence: &Sentence, is_timed: bool) -> Option<FaultSpec> {
         if let Sentence::Fire { owner, timer } = sentence
             && !self.is_timing_fault(*owner, timer.as_deref(), is_timed)
         {
@@ -223,11 +223,11 @@ pub struct ScheduledLine {
     pub at: Instant,
     /// The line as the kernel receives it.
     pub line: ScriptLine,
-    pub fault: Option<FaultSpec>,
+    pub(crate) fault: Option<FaultSpec>,
 }
 
 /// Converts the script to inputs for the simulator.
-pub fn inputs(scenario: &Scenario) -> Vec<TimedInput> {
+pub(crate) fn inputs(scenario: &Scenario) -> Vec<TimedInput> {
     let mut inputs = Vec::new();
     for ScheduledLine { at, line, fault } in scenario.scheduled_lines() {
         // A rerun may leave out a fault. If a script has a write, then `crash n1` and then a `drop`
@@ -245,7 +245,7 @@ pub fn inputs(scenario: &Scenario) -> Vec<TimedInput> {
 
 /// Sets the initial term and log of each node that the script gives one. Does nothing unless
 /// `disks` are those of Raft nodes.
-pub fn fill_disks(scenario: &Scenario, disks: &mut dyn Any) {
+pub(crate) fn fill_disks(scenario: &Scenario, disks: &mut dyn Any) {
     let Some(disks) = disks.downcast_mut::<Vec<Option<raft::Stable>>>() else { return };
     for ScheduledLine { line, .. } in scenario.scheduled_lines() {
         if let Sentence::Start { node, term, log } = line.sentence {

@@ -18,7 +18,7 @@ pub fn of(protocol: &str) -> impl Iterator<Item = (&'static str, &'static str)> 
 
 /// Returns whether a scenario is a moment whose settings were changed. A moment is recognised by
 /// its title and by the captions of its script's lines.
-pub fn is_altered(scenario: &Scenario) -> bool {
+pub(crate) fn is_altered(scenario: &Scenario) -> bool {
     let has_same_title =
         |text: &str| builtin::heading(text).is_some_and(|(title, _)| title == scenario.title);
     let Some((name, text)) = MOMENTS.iter().find(|(_, text)| has_same_title(text)) else {

@@ -11,7 +11,7 @@ use crate::scenario::Scenario;
 /// Gives the script of `original` to `changed`, which is the same scenario with another protocol.
 /// Returns `None` if the script is invalid there, or if the two runs would not have the same
 /// faults.
-pub fn adapt(original: &Scenario, mut changed: Scenario, seed: u64) -> Option<Scenario> {
+pub(crate) fn adapt(original: &Scenario, mut changed: Scenario, seed: u64) -> Option<Scenario> {
     let mut lines = Vec::new();
     for planned in &original.script {
         let line = planned.parts();

@@ -23,7 +23,7 @@ use crate::scenario::validate::{
     Checked, KEYS_MAX, RUN_MAX, check_count, check_number, require, unknown_name,
 };
 
-pub const LINES_MAX: usize = 1_000;
+pub(crate) const LINES_MAX: usize = 1_000;
 const LINE_CHARS_MAX: usize = 300;
 const CLIENT_TIMERS: &[&str] = &["attempt timeout", "retry", "deadline"];
 
@@ -35,7 +35,7 @@ struct EarlierLines {
     sentences: Vec<Sentence>,
 }
 
-pub fn check_script(scenario: &Scenario) -> Checked {
+pub(crate) fn check_script(scenario: &Scenario) -> Checked {
     check_count(&[Field("script")], scenario.script.len(), LINES_MAX, "lines")?;
     let mut earlier = EarlierLines::default();
     for (index, line) in scenario.script_lines().enumerate() {
@@ -95,7 +95,7 @@ fn check_placement(sentence: &Sentence, is_timed: bool, earlier: &[Sentence]) ->
 
 /// Parses a sentence and checks the names in it. If `is_custom` is set, a custom protocol runs,
 /// whose message and timer names are unknown and are not checked.
-pub fn read(scenario: &Scenario, text: &str, is_custom: bool) -> Result<Sentence, Problem> {
+pub(crate) fn read(scenario: &Scenario, text: &str, is_custom: bool) -> Result<Sentence, Problem> {
     let sentence = Sentence::parse(text).ok_or_else(|| not_a_sentence(text))?;
     match &sentence {
         Sentence::Request { client, key, node, .. } => {
@@ -214,7 +214,7 @@ pub fn describe(miss: &Miss) -> Problem {
 }
 
 /// Returns the first line of the script that did nothing in a finished run.
-pub fn idle_line(scenario: &Scenario, world: &dyn Sim) -> Option<Problem> {
+pub(crate) fn idle_line(scenario: &Scenario, world: &dyn Sim) -> Option<Problem> {
     let director = Director::of(world);
     let mut idle_lines = Vec::new();
     if let Some(director) = director {

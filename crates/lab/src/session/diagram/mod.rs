@@ -91,7 +91,11 @@ impl Session {
 
     /// Returns the name and number of the round that a node is in, for a protocol whose
     /// `NodeStatus::epoch` holds something else.
-    pub fn own_epoch(&self, scene: &WorldSnapshot, node: Address) -> Option<(&'static str, u64)> {
+    pub(crate) fn own_epoch(
+        &self,
+        scene: &WorldSnapshot,
+        node: Address,
+    ) -> Option<(&'static str, u64)> {
         if !self.has_same_node_count(scene) {
             return None;
         }
@@ -99,7 +103,7 @@ impl Session {
     }
 
     /// Returns whether a node has applied a transaction's outcome, but not yet synced it to disk.
-    pub fn is_saving_outcome(&self, node: u16, transaction: CallId) -> bool {
+    pub(crate) fn is_saving_outcome(&self, node: u16, transaction: CallId) -> bool {
         let is_saving = self.facts().is_saving_outcome;
         self.with_moment(&self.snapshot(), None, None, |moment| {
             is_saving(moment, node, transaction)

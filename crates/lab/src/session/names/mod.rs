@@ -45,7 +45,7 @@ impl Session {
     }
 
     /// Summarises the values other than the main one in the message that the record `sent` sent.
-    pub fn cargo(&self, sent: EventId) -> Option<Cargo> {
+    pub(crate) fn cargo(&self, sent: EventId) -> Option<Cargo> {
         self.current.history.cargo.get(sent)
     }
 

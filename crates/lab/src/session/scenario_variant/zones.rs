@@ -27,7 +27,7 @@ fn largest_zone(scenario: &Scenario) -> Zone {
 }
 
 /// Returns the number of nodes in the largest failure domain of a kind.
-pub fn largest_domain(scenario: &Scenario, domain: Domain) -> usize {
+pub(crate) fn largest_domain(scenario: &Scenario, domain: Domain) -> usize {
     let mut sizes: SmallMap<String, usize> = SmallMap::new();
     for location in build_simulation::locations_and_versions(scenario) {
         *sizes.entry(location.name(domain)).or_default() += 1;

@@ -23,7 +23,7 @@ const HEAL_TEXT: &str =
     "When you heal it, the node behaves correctly again. Messages already sent stand.";
 
 /// Default fraction of a node's messages that are followed by a replay of an old one.
-pub const REPLAYS: Rate = Rate::ppm(200_000);
+pub(crate) const REPLAYS: Rate = Rate::ppm(200_000);
 
 /// The catalogue entry for the Byzantine failure class.
 pub static BYZANTINE: Class = Class {
@@ -34,7 +34,7 @@ pub static BYZANTINE: Class = Class {
 };
 
 /// The node sends conflicting messages to two groups of peers.
-pub const EQUIVOCATE: Variant = Variant {
+pub(crate) const EQUIVOCATE: Variant = Variant {
     letter: 'e',
     name: "equivocation",
     summary: "The node runs as two copies with one identity and sends conflicting messages to two \
@@ -51,7 +51,7 @@ pub const EQUIVOCATE: Variant = Variant {
 
 /// A Byzantine node that inverts its votes and acks. By default, half of its peers receive the
 /// inverted messages.
-pub const CONTRARY: Variant = Variant {
+pub(crate) const CONTRARY: Variant = Variant {
     letter: 'c',
     name: "contrary answers",
     summary: "The node inverts its votes and acks for some peers and replies correctly to the \
@@ -66,7 +66,7 @@ pub const CONTRARY: Variant = Variant {
 };
 
 /// The node sends fabricated values.
-pub const FALSE_VALUE: Variant = Variant {
+pub(crate) const FALSE_VALUE: Variant = Variant {
     letter: 'v',
     name: "false values",
     summary: "The node sends fabricated values to peers and clients.",
@@ -80,7 +80,7 @@ pub const FALSE_VALUE: Variant = Variant {
 };
 
 /// The node misreports its own history.
-pub const DENIAL: Variant = Variant {
+pub(crate) const DENIAL: Variant = Variant {
     letter: 'd',
     name: "denial",
     summary: "The node misreports its own history: it votes twice, acknowledges data that it \
@@ -95,7 +95,7 @@ pub const DENIAL: Variant = Variant {
 };
 
 /// The node sends nothing to some peers.
-pub const WITHHOLD: Variant = Variant {
+pub(crate) const WITHHOLD: Variant = Variant {
     letter: 'w',
     name: "withholding",
     summary: "The node deliberately sends nothing to some peers and behaves correctly to the rest.",
@@ -136,11 +136,11 @@ fn target_peers(peers: Option<&Target>) -> NodeSelector {
     peers.map_or(NodeSelector::OtherHalf, node_selector)
 }
 
-pub fn equivocate(nodes: &Target, second: Option<&Target>) -> Plan {
+pub(crate) fn equivocate(nodes: &Target, second: Option<&Target>) -> Plan {
     plan(nodes, Lie::Equivocate { second: target_peers(second) })
 }
 
-pub fn alter_messages(nodes: &Target, lie_kind: LieKind, to: Option<&Target>) -> Plan {
+pub(crate) fn alter_messages(nodes: &Target, lie_kind: LieKind, to: Option<&Target>) -> Plan {
     // By default, half of the peers receive inverted replies. Other lies go to all (`None`).
     let to = match lie_kind {
         LieKind::Opposite => Some(target_peers(to)),
@@ -149,10 +149,10 @@ pub fn alter_messages(nodes: &Target, lie_kind: LieKind, to: Option<&Target>) ->
     plan(nodes, Lie::Forge { kind: lie_kind, to })
 }
 
-pub fn withhold(nodes: &Target, from: Option<&Target>) -> Plan {
+pub(crate) fn withhold(nodes: &Target, from: Option<&Target>) -> Plan {
     plan(nodes, Lie::Withhold { from: target_peers(from) })
 }
 
-pub fn replay(nodes: &Target, rate: Rate) -> Plan {
+pub(crate) fn replay(nodes: &Target, rate: Rate) -> Plan {
     plan(nodes, Lie::Replay { rate })
 }

@@ -12,12 +12,12 @@ use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{drop_link, node_selector, plan_on, start_condition};
 
 /// Default factor by which the slow-timers fault lengthens timers.
-pub const TIMERS_FACTOR: u32 = 10;
+pub(crate) const TIMERS_FACTOR: u32 = 10;
 /// How long writes stay buffered without fsync. Roughly a kernel's writeback delay.
-pub const FLUSH_AFTER: Span = Span::secs(5);
+pub(crate) const FLUSH_AFTER: Span = Span::secs(5);
 /// How long a staged rollout observes a changed node before checking its health. Used if the fault
 /// specifies no interval between nodes.
-pub const WATCHED: Span = Span::secs(1);
+pub(crate) const WATCHED: Span = Span::secs(1);
 
 const CITATION: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
                       operational faults";
@@ -32,7 +32,7 @@ pub static CONFIGURATION: Class = Class {
 };
 
 /// A wrong peer list or firewall rule that blocks all traffic between a node and its peers.
-pub const DROP_PEERS: Variant = Variant {
+pub(crate) const DROP_PEERS: Variant = Variant {
     letter: 'p',
     name: "drop peers",
     summary: "The node's peer list is wrong: it neither sends to nor accepts from other nodes.",
@@ -46,7 +46,7 @@ pub const DROP_PEERS: Variant = Variant {
 };
 
 /// Fsync is disabled for speed.
-pub const NO_SYNC: Variant = Variant {
+pub(crate) const NO_SYNC: Variant = Variant {
     letter: 'n',
     name: "no sync",
     summary: "The node no longer calls fsync, so its writes reach the disk seconds later.",
@@ -60,7 +60,7 @@ pub const NO_SYNC: Variant = Variant {
 };
 
 /// Timers are set many times too long.
-pub const SLOW_TIMERS: Variant = Variant {
+pub(crate) const SLOW_TIMERS: Variant = Variant {
     letter: 't',
     name: "slow timers",
     summary: "The node's heartbeat intervals, timeouts and retry delays are many times too long.",
@@ -74,7 +74,7 @@ pub const SLOW_TIMERS: Variant = Variant {
 };
 
 /// A release that crashes on any input.
-pub const BAD_VERSION: Variant = Variant {
+pub(crate) const BAD_VERSION: Variant = Variant {
     letter: 'v',
     name: "bad version",
     summary: "The node is upgraded to a release that crashes on any input.",
@@ -88,7 +88,7 @@ pub const BAD_VERSION: Variant = Variant {
 };
 
 /// A setting differs between nodes, as in an unfinished migration.
-pub const MIXED: Variant = Variant {
+pub(crate) const MIXED: Variant = Variant {
     letter: 'm',
     name: "mixed settings",
     summary: "One protocol setting differs between this node and the rest, as in an unfinished \
@@ -104,7 +104,7 @@ pub const MIXED: Variant = Variant {
 
 /// Returns a one-line description of a fault that gives an on/off protocol setting a different
 /// value on some nodes.
-pub fn own_setting_label(nodes: &Target, switch: Option<&str>, on: Option<bool>) -> String {
+pub(crate) fn own_setting_label(nodes: &Target, switch: Option<&str>, on: Option<bool>) -> String {
     let Some(switch) = switch else { return format!("different settings on {nodes}") };
     let state = match on {
         Some(true) => "enabled",
@@ -114,7 +114,7 @@ pub fn own_setting_label(nodes: &Target, switch: Option<&str>, on: Option<bool>)
     format!("{} {state} only on {nodes}", switch.replace('_', " "))
 }
 
-pub fn own_setting_plan(nodes: &Target, switch: Option<String>, on: Option<bool>) -> Plan {
+pub(crate) fn own_setting_plan(nodes: &Target, switch: Option<String>, on: Option<bool>) -> Plan {
     plan_on(nodes, vec![FaultPrimitive::OverrideSwitch { node: node_selector(nodes), switch, on }])
 }
 
@@ -123,7 +123,7 @@ fn fault_spec(target: &Target, change: Change) -> FaultSpec {
 }
 
 /// Returns the catalogue variant that describes a configuration change.
-pub fn variant(change: Change) -> &'static Variant {
+pub(crate) fn variant(change: Change) -> &'static Variant {
     match change {
         Change::DropPeers => &DROP_PEERS,
         Change::NoSync => &NO_SYNC,
@@ -133,7 +133,7 @@ pub fn variant(change: Change) -> &'static Variant {
 }
 
 /// Returns a one-line description of the fault.
-pub fn label(change: Change, nodes: &Target, every: Option<Span>, guarded: bool) -> String {
+pub(crate) fn label(change: Change, nodes: &Target, every: Option<Span>, guarded: bool) -> String {
     let mistake = match change {
         Change::DropPeers => "wrong peer list".to_owned(),
         Change::NoSync => "no sync".to_owned(),
@@ -147,7 +147,7 @@ pub fn label(change: Change, nodes: &Target, every: Option<Span>, guarded: bool)
 
 /// Plans a rollout that changes the nodes of `target` in order, with `interval` between them. A
 /// staged rollout also checks each node's health, and rolls back if one is unhealthy.
-pub fn plan(
+pub(crate) fn plan(
     change: Change,
     target: &Target,
     interval: Option<Span>,

@@ -26,7 +26,7 @@ pub static CORRELATED: Class = Class {
 };
 
 /// A rack loses power.
-pub const RACK: Variant = Variant {
+pub(crate) const RACK: Variant = Variant {
     letter: 'r',
     name: "rack",
     summary: "The selected node's rack loses power: every node in it crashes at once.",
@@ -49,7 +49,7 @@ pub const ZONE: Variant = Variant {
 };
 
 /// A region is partitioned from the others.
-pub const REGION: Variant = Variant {
+pub(crate) const REGION: Variant = Variant {
     letter: 'g',
     name: "region",
     summary: "The selected node's region is partitioned from the others. No node crashes.",
@@ -62,7 +62,7 @@ pub const REGION: Variant = Variant {
 };
 
 /// All nodes that run one software version crash.
-pub const VERSION: Variant = Variant {
+pub(crate) const VERSION: Variant = Variant {
     letter: 'v',
     name: "version",
     summary: "Every node that runs the selected node's software version crashes on any input.",
@@ -79,7 +79,7 @@ fn fault_spec(target: &Target, domain: Domain, effect: Effect) -> FaultSpec {
 }
 
 /// Returns the catalogue variant for a failure domain.
-pub fn variant(domain: Domain) -> &'static Variant {
+pub(crate) fn variant(domain: Domain) -> &'static Variant {
     match domain {
         Domain::Rack => &RACK,
         Domain::Zone => &ZONE,
@@ -99,7 +99,7 @@ pub const fn falls_back_to_leader(of: &Target) -> bool {
 
 /// Returns a one-line description of the fault. The domain is identified by its `name`, or by a
 /// `member` that it contains.
-pub fn label(
+pub(crate) fn label(
     domain: Domain,
     name: Option<&str>,
     member: Option<&Target>,
@@ -123,7 +123,7 @@ pub fn label(
 }
 
 /// Plans the fault. The domain is identified by its `name`, or by a `member` that it contains.
-pub fn plan(
+pub(crate) fn plan(
     domain: Domain,
     name: Option<&str>,
     member: Option<&Target>,

@@ -12,7 +12,7 @@ use crate::faults::taxonomy_types::{CRISTIAN_CITATION, Class, TargetKind, Varian
 use crate::faults::to_primitives::{crash, node_selector, plan_on};
 
 /// Default downtime of a crashed node.
-pub const DOWN: Span = Span::secs(2);
+pub(crate) const DOWN: Span = Span::secs(2);
 
 const LOST_ON_CRASH: &str =
     "Its memory, its message queue, and outgoing messages that were waiting for fsync.";
@@ -44,7 +44,7 @@ pub const DISK_KEPT: Variant = Variant {
 };
 
 /// A power loss: memory and unsynced writes are lost, but synced writes survive.
-pub const UNSYNCED_LOST: Variant = Variant {
+pub(crate) const UNSYNCED_LOST: Variant = Variant {
     letter: 'u',
     name: "unsynced lost",
     summary: "The machine loses power and restarts. Writes that were not fsynced are lost.",
@@ -58,7 +58,7 @@ pub const UNSYNCED_LOST: Variant = Variant {
 };
 
 /// An amnesia crash: the node restarts in its initial state.
-pub const WIPED: Variant = Variant {
+pub(crate) const WIPED: Variant = Variant {
     letter: 'w',
     name: "disk wiped",
     summary: "The node restarts with the same identity and an empty disk.",
@@ -74,7 +74,7 @@ pub const WIPED: Variant = Variant {
 
 /// A disk that confirms fsyncs without persisting the data. The fault is latent until the node
 /// crashes.
-pub const FORGETFUL: Variant = Variant {
+pub(crate) const FORGETFUL: Variant = Variant {
     letter: 'f',
     name: "forgetful disk",
     summary: "The disk confirms fsyncs without making the data durable. The next crash exposes it.",
@@ -91,7 +91,7 @@ pub const FORGETFUL: Variant = Variant {
 };
 
 /// A disk that rejects writes. The process cannot persist its state, so it crashes.
-pub const FULL_DISK: Variant = Variant {
+pub(crate) const FULL_DISK: Variant = Variant {
     letter: 'r',
     name: "full disk",
     summary: "The disk is full: the process crashes at its next write, restarts, and crashes \
@@ -112,7 +112,7 @@ fn crash_recovery_spec(target: &Target, disk: CrashDurability) -> FaultSpec {
 /// Plans a crash, followed by a restart once `down` has elapsed. The durability mode `disk` decides
 /// which writes the crash loses. That mode stays in effect until after the restart, so the node
 /// recovers only the data that survived.
-pub fn plan(node: &Target, disk: CrashDurability, down: Span) -> Plan {
+pub(crate) fn plan(node: &Target, disk: CrashDurability, down: Span) -> Plan {
     let mut primitives = Vec::new();
     if disk != CrashDurability::Durable {
         primitives.push(set_durability(node, disk));
@@ -124,7 +124,7 @@ pub fn plan(node: &Target, disk: CrashDurability, down: Span) -> Plan {
 /// Plans a fault in which the next crash loses writes that the disk had confirmed. `UnsyncedLost`
 /// alone would lose only unconfirmed writes. For that `durability`, the plan therefore also makes
 /// the disk confirm an fsync while the data is still in its volatile cache.
-pub fn plan_lost_writes(node: &Target, durability: CrashDurability) -> Plan {
+pub(crate) fn plan_lost_writes(node: &Target, durability: CrashDurability) -> Plan {
     let mut primitives = vec![set_durability(node, durability)];
     if durability == CrashDurability::UnsyncedLost {
         let setting = Setting::Flush { after: FLUSH_AFTER };

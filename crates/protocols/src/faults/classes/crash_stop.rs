@@ -31,6 +31,6 @@ pub const HALTING: Variant = Variant {
     make: |target, _| FaultSpec::CrashStop { node: target.clone() },
 };
 
-pub fn plan(node: &Target) -> Plan {
+pub(crate) fn plan(node: &Target) -> Plan {
     plan_on(node, vec![crash(node)])
 }

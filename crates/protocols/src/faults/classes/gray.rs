@@ -13,17 +13,17 @@ use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{crash, node_selector, plan_on};
 
 /// Default fraction of client requests that a gray node drops.
-pub const RATE: Rate = Rate::ppm(500_000);
+pub(crate) const RATE: Rate = Rate::ppm(500_000);
 /// Default loss rate of a gray link. Low enough not to look like a partition.
-pub const LINK_RATE: Rate = Rate::ppm(200_000);
+pub(crate) const LINK_RATE: Rate = Rate::ppm(200_000);
 /// Default fraction of keys for which a node returns stale or wrong values.
-pub const KEYS: Rate = Rate::ppm(500_000);
+pub(crate) const KEYS: Rate = Rate::ppm(500_000);
 /// Default time for which a memory leak has no symptoms.
-pub const LATENT: Span = Span::secs(3);
+pub(crate) const LATENT: Span = Span::secs(3);
 /// Default time from the first symptoms of a memory leak until the process crashes.
-pub const GROWS: Span = Span::secs(6);
+pub(crate) const GROWS: Span = Span::secs(6);
 /// Default request delay just before a leaking node crashes.
-pub const DELAY: Span = Span::millis(400);
+pub(crate) const DELAY: Span = Span::millis(400);
 
 /// A memory leak worsens in this many equally long stages before the node crashes.
 const LEAK_STAGES: u64 = 8;
@@ -63,7 +63,7 @@ pub const NODE: Variant = Variant {
 };
 
 /// A memory leak: a latent fault, then a gray failure, then a crash.
-pub const LEAK: Variant = Variant {
+pub(crate) const LEAK: Variant = Variant {
     letter: 'm',
     name: "leak",
     summary: "The node leaks memory: no symptoms at first, then slow and dropped requests, then a \
@@ -84,7 +84,7 @@ pub const LEAK: Variant = Variant {
 };
 
 /// Lossy links between clients and a node.
-pub const LINK: Variant = Variant {
+pub(crate) const LINK: Variant = Variant {
     letter: 'l',
     name: "gray link",
     summary: "The links between clients and the node drop some messages. All other links work.",
@@ -105,7 +105,7 @@ const BAD_READ_SYMPTOMS: &str = "Nothing, unless a client compares responses: ea
                       well-formed. The health check reads other keys.";
 
 /// A node that returns overwritten values for some keys.
-pub const STALE: Variant = Variant {
+pub(crate) const STALE: Variant = Variant {
     letter: 's',
     name: "stale answers",
     summary: "The node serves stale values for some keys, like a cache that is never invalidated.",
@@ -123,7 +123,7 @@ pub const STALE: Variant = Variant {
 };
 
 /// A node that returns values that were never written for some keys.
-pub const WRONG: Variant = Variant {
+pub(crate) const WRONG: Variant = Variant {
     letter: 'w',
     name: "wrong answers",
     summary: "The node serves values that no client wrote for some keys.",
@@ -141,7 +141,7 @@ pub const WRONG: Variant = Variant {
 };
 
 /// Plans a fault that delays a fraction of client requests, or drops them if there is no `delay`.
-pub fn plan(node: &Target, rate: Rate, delay: Option<Span>) -> Plan {
+pub(crate) fn plan(node: &Target, rate: Rate, delay: Option<Span>) -> Plan {
     let primitive = match delay {
         Some(delay) => delay_requests(node, rate, delay),
         None => drop_requests(node, rate),
@@ -158,7 +158,12 @@ pub fn plan(node: &Target, rate: Rate, delay: Option<Span>) -> Plan {
 /// delay (ms)   50  100  150  200  250  300  350  400
 /// dropped       -    -    -    -  15%  30%  45%  60%
 /// ```
-pub fn plan_memory_leak(node: &Target, latent: Span, lasts: Span, final_delay: Span) -> Plan {
+pub(crate) fn plan_memory_leak(
+    node: &Target,
+    latent: Span,
+    lasts: Span,
+    final_delay: Span,
+) -> Plan {
     let mut later_steps = Vec::new();
     for stage in 0..LEAK_STAGES {
         let start = latent + Span(lasts.0 * stage / LEAK_STAGES);
@@ -178,11 +183,11 @@ pub fn plan_memory_leak(node: &Target, latent: Span, lasts: Span, final_delay: S
     Plan { follow_ups: later_steps, ..plan_on(node, vec![choose_node]) }
 }
 
-pub fn plan_bad_reads(node: &Target, keys: Rate, content: Content) -> Plan {
+pub(crate) fn plan_bad_reads(node: &Target, keys: Rate, content: Content) -> Plan {
     plan_on(node, vec![FaultPrimitive::Content { node: node_selector(node), keys, content }])
 }
 
-pub fn plan_client_loss(node: &Target, loss: Rate) -> Plan {
+pub(crate) fn plan_client_loss(node: &Target, loss: Rate) -> Plan {
     let impairment = LinkImpairment { loss, ..LinkImpairment::default() };
     let lose_requests = FaultPrimitive::Link {
         from: NodeSelector::Clients,

@@ -11,7 +11,7 @@ use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{node_selector, plan_on, plan_on_link};
 
 /// Default drop rate. High enough to be visible, but too low to look like a crash.
-pub const RATE: Rate = Rate::ppm(500_000);
+pub(crate) const RATE: Rate = Rate::ppm(500_000);
 
 const CITATION: &str =
     "V. Hadzilacos and S. Toueg, A modular approach to fault-tolerant broadcasts, 1994";
@@ -25,7 +25,7 @@ pub static OMISSION: Class = Class {
 };
 
 /// Messages are dropped at the sender.
-pub const SEND: Variant = Variant {
+pub(crate) const SEND: Variant = Variant {
     letter: 's',
     name: "send omission",
     summary: "Some of the messages that the node sends never reach the network.",
@@ -39,7 +39,7 @@ pub const SEND: Variant = Variant {
 };
 
 /// Messages are dropped at the receiver.
-pub const RECEIVE: Variant = Variant {
+pub(crate) const RECEIVE: Variant = Variant {
     letter: 'r',
     name: "receive omission",
     summary: "The node drops some incoming messages, as with a full socket buffer.",
@@ -53,7 +53,7 @@ pub const RECEIVE: Variant = Variant {
 };
 
 /// Messages are dropped on one direction of one link.
-pub const CHANNEL: Variant = Variant {
+pub(crate) const CHANNEL: Variant = Variant {
     letter: 'c',
     name: "channel omission",
     summary: "One direction of one link drops some messages (a fair-loss channel).",
@@ -78,10 +78,10 @@ pub(super) fn default_receiver(target: &Target, nodes: u16) -> Target {
     Target::Node(Address::Node(sender % nodes.max(1) + 1))
 }
 
-pub fn plan(node: &Target, direction: Direction, rate: Rate) -> Plan {
+pub(crate) fn plan(node: &Target, direction: Direction, rate: Rate) -> Plan {
     plan_on(node, vec![FaultPrimitive::Omit { node: node_selector(node), direction, rate }])
 }
 
-pub fn plan_link_loss(from: &Target, to: &Target, loss: Rate) -> Plan {
+pub(crate) fn plan_link_loss(from: &Target, to: &Target, loss: Rate) -> Plan {
     plan_on_link(from, to, LinkImpairment { loss, ..LinkImpairment::default() })
 }

@@ -11,9 +11,9 @@ use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::plan_at;
 
 /// Default factor by which a surge multiplies the request rate.
-pub const FACTOR: u32 = 10;
+pub(crate) const FACTOR: u32 = 10;
 /// Default number of requests in a burst.
-pub const BURST: u32 = 200;
+pub(crate) const BURST: u32 = 200;
 
 const CITATION: &str = "N. Bronson et al., Metastable failures in distributed systems, HotOS 2021";
 
@@ -41,7 +41,7 @@ pub const SURGE: Variant = Variant {
 };
 
 /// Many requests at the same instant.
-pub const BURSTS: Variant = Variant {
+pub(crate) const BURSTS: Variant = Variant {
     letter: 'b',
     name: "burst",
     summary: "Many requests arrive at the same instant, as after a cache is lost or a link \
@@ -55,12 +55,12 @@ pub const BURSTS: Variant = Variant {
     make: |_, _| FaultSpec::Burst { calls: BURST },
 };
 
-pub fn surge(factor: u32) -> Plan {
+pub(crate) fn surge(factor: u32) -> Plan {
     let surge = FaultPrimitive::Surge { client: NodeSelector::Clients, factor };
     plan_at(StartCondition::NOW, vec![surge])
 }
 
-pub fn burst(requests: u32) -> Plan {
+pub(crate) fn burst(requests: u32) -> Plan {
     let burst = FaultPrimitive::Burst { client: NodeSelector::Clients, calls: requests };
     // A burst is instantaneous, so the fault heals after the shortest possible time, 1 µs.
     Plan { duration: Some(Span(1)), ..plan_at(StartCondition::NOW, vec![burst]) }

@@ -22,7 +22,7 @@ pub static PARTITION: Class = Class {
 };
 
 /// A partition in which no messages pass between the two sides, in either direction.
-pub const COMPLETE: Variant = Variant {
+pub(crate) const COMPLETE: Variant = Variant {
     letter: 'c',
     name: "complete partition",
     summary: "No message passes between the two sides, in either direction.",
@@ -36,7 +36,7 @@ pub const COMPLETE: Variant = Variant {
 };
 
 /// A partition in which one bridge node reaches both sides.
-pub const PARTIAL: Variant = Variant {
+pub(crate) const PARTIAL: Variant = Variant {
     letter: 'b',
     name: "partial partition",
     summary: "The two sides can't reach each other, but both still reach one bridge node.",
@@ -50,7 +50,7 @@ pub const PARTIAL: Variant = Variant {
 };
 
 /// An asymmetric partition that drops the isolated side's outbound messages.
-pub const CANNOT_SEND: Variant = Variant {
+pub(crate) const CANNOT_SEND: Variant = Variant {
     letter: 'm',
     name: "one-way, cannot send",
     summary: "Messages from the isolated side are dropped. Messages to it arrive.",
@@ -65,7 +65,7 @@ pub const CANNOT_SEND: Variant = Variant {
 };
 
 /// An asymmetric partition that drops the isolated side's inbound messages.
-pub const CANNOT_RECEIVE: Variant = Variant {
+pub(crate) const CANNOT_RECEIVE: Variant = Variant {
     letter: 'd',
     name: "one-way, cannot receive",
     summary: "Messages to the isolated side are dropped. Messages from it arrive.",
@@ -112,7 +112,7 @@ fn fault_spec(target: &Target, kind: Cut) -> FaultSpec {
     FaultSpec::Partition { kind, isolate: target.clone() }
 }
 
-pub fn plan(kind: Cut, isolate: &Target, nodes: u16) -> Plan {
+pub(crate) fn plan(kind: Cut, isolate: &Target, nodes: u16) -> Plan {
     let Sides { isolated, others } = sides(kind, isolate, nodes);
     let outbound = drop_link(&isolated, &others);
     let inbound = drop_link(&others, &isolated);

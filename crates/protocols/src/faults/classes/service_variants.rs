@@ -18,7 +18,7 @@ pub static FOR_SERVICES: [(&Class, Variant); 3] = [
     (&gray::GRAY, ERRORS),
 ];
 
-pub const KILLED: Variant = Variant {
+pub(crate) const KILLED: Variant = Variant {
     letter: 'x',
     name: "process killed",
     summary: "The process exits, and its host refuses connections.",
@@ -31,7 +31,7 @@ pub const KILLED: Variant = Variant {
     make: |target, _| FaultSpec::Kill { node: target.clone(), down: None },
 };
 
-pub const RESTARTED: Variant = Variant {
+pub(crate) const RESTARTED: Variant = Variant {
     name: "killed, then restarted",
     summary: "The process exits, and its host refuses connections until it has restarted.",
     heals: "By itself, when the process starts again.",
@@ -39,7 +39,7 @@ pub const RESTARTED: Variant = Variant {
     ..KILLED
 };
 
-pub const ERRORS: Variant = Variant {
+pub(crate) const ERRORS: Variant = Variant {
     letter: 'x',
     name: "error responses",
     summary: "The service responds to some requests with an immediate error.",
@@ -54,7 +54,7 @@ pub const ERRORS: Variant = Variant {
 
 /// Plans a crash during which the host refuses every connection. It lasts for `down`, or until it
 /// is healed.
-pub fn kill(node: &Target, down: Option<Span>) -> Plan {
+pub(crate) fn kill(node: &Target, down: Option<Span>) -> Plan {
     let refuse = FaultPrimitive::Reject {
         node: node_selector(node),
         rate: Rate::ALWAYS,
@@ -63,7 +63,7 @@ pub fn kill(node: &Target, down: Option<Span>) -> Plan {
     Plan { duration: down, ..plan_on(node, vec![refuse, crash(node)]) }
 }
 
-pub fn errors(node: &Target, rate: Rate) -> Plan {
+pub(crate) fn errors(node: &Target, rate: Rate) -> Plan {
     let fail =
         FaultPrimitive::Reject { node: node_selector(node), rate, rejection: Rejection::Error };
     plan_on(node, vec![fail])

@@ -17,7 +17,7 @@ const BAIRAVASUNDARAM: &str = "L. Bairavasundaram et al., An analysis of data co
 const INTACT: &str = "The process and its links. The node still follows the protocol.";
 
 /// Default fraction of a node's outgoing messages that are corrupted.
-pub const FLIPS: Rate = Rate::ppm(100_000);
+pub(crate) const FLIPS: Rate = Rate::ppm(100_000);
 
 /// The catalogue entry for silent corruption faults.
 pub static SILENT_CORRUPTION: Class = Class {
@@ -28,7 +28,7 @@ pub static SILENT_CORRUPTION: Class = Class {
 };
 
 /// A bit flip in memory.
-pub const MEMORY: Variant = Variant {
+pub(crate) const MEMORY: Variant = Variant {
     letter: 'm',
     name: "bit flip in memory",
     summary: "One bit of a value in the node's memory flips, once.",
@@ -42,7 +42,7 @@ pub const MEMORY: Variant = Variant {
 };
 
 /// A bit flip on disk.
-pub const DISK: Variant = Variant {
+pub(crate) const DISK: Variant = Variant {
     letter: 'k',
     name: "bit flip on disk",
     summary: "One bit of a value on the node's disk flips. The node reads it at its next restart.",
@@ -56,7 +56,7 @@ pub const DISK: Variant = Variant {
 };
 
 /// Bit flips in messages on the network.
-pub const TRANSIT: Variant = Variant {
+pub(crate) const TRANSIT: Variant = Variant {
     letter: 't',
     name: "bit flip in transit",
     summary: "A bit flips in some of the node's messages on the network.",
@@ -70,7 +70,7 @@ pub const TRANSIT: Variant = Variant {
 };
 
 /// A CPU core that computes wrong results.
-pub const CORE: Variant = Variant {
+pub(crate) const CORE: Variant = Variant {
     letter: 'o',
     name: "wrong core",
     summary: "A faulty CPU core corrupts some of the node's results before they are checksummed.",
@@ -88,6 +88,6 @@ fn bit_flip_spec(target: &Target, place: CorruptionSite) -> FaultSpec {
     FaultSpec::FlipBit { node: target.clone(), place, rate: FLIPS }
 }
 
-pub fn plan(node: &Target, site: CorruptionSite, rate: Rate) -> Plan {
+pub(crate) fn plan(node: &Target, site: CorruptionSite, rate: Rate) -> Plan {
     plan_on(node, vec![FaultPrimitive::Corrupt { node: node_selector(node), site, rate }])
 }

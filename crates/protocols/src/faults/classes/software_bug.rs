@@ -9,14 +9,14 @@ use crate::faults::target::Target;
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{node_selector, plan_on};
 
-pub static SOFTWARE_BUG: Class = Class {
+pub(crate) static SOFTWARE_BUG: Class = Class {
     name: "software bug",
     digit: '-',
     summary: "A defect in the code, which is latent until an input activates it.",
     variants: &[FAULTY_GUARD],
 };
 
-pub const FAULTY_GUARD: Variant = Variant {
+pub(crate) const FAULTY_GUARD: Variant = Variant {
     letter: 'g',
     name: "faulty guard",
     summary: "A service that audits commands approves one that it should reject.",
@@ -30,7 +30,7 @@ pub const FAULTY_GUARD: Variant = Variant {
     make: |target, _| FaultSpec::SoftwareBug { nodes: target.clone() },
 };
 
-pub fn plan(nodes: &Target) -> Plan {
+pub(crate) fn plan(nodes: &Target) -> Plan {
     let bug = FaultPrimitive::Setting { node: node_selector(nodes), setting: Setting::Bug };
     plan_on(nodes, vec![bug])
 }

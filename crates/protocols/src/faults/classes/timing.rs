@@ -12,18 +12,18 @@ use crate::faults::taxonomy_types::{CRISTIAN_CITATION, Class, TargetKind, Varian
 use crate::faults::to_primitives::{node_selector, plan_on, plan_on_link};
 
 /// Default processing time per event on a slow node.
-pub const SLOW_BY: Span = Span::millis(20);
+pub(crate) const SLOW_BY: Span = Span::millis(20);
 /// Default pause length: a long GC pause that exceeds any election timeout.
-pub const PAUSE: Span = Span::secs(1);
+pub(crate) const PAUSE: Span = Span::secs(1);
 /// Default size of a clock jump.
-pub const STEP: Span = Span::secs(10);
+pub(crate) const STEP: Span = Span::secs(10);
 /// Default clock drift: 20% slow.
-pub const DRIFT_PPM: i32 = -200_000;
+pub(crate) const DRIFT_PPM: i32 = -200_000;
 /// Default extra latency on a slow link.
-pub const LINK_BY: Span = Span::millis(100);
+pub(crate) const LINK_BY: Span = Span::millis(100);
 
 /// Default extra time per write on a slow disk. Longer than a client's timeout.
-pub const DISK_BY: Span = Span::millis(300);
+pub(crate) const DISK_BY: Span = Span::millis(300);
 
 /// The catalogue entry for the timing failure class.
 pub static TIMING: Class = Class {
@@ -34,7 +34,7 @@ pub static TIMING: Class = Class {
 };
 
 /// A node that processes every event slowly (a performance failure).
-pub const SLOW: Variant = Variant {
+pub(crate) const SLOW: Variant = Variant {
     letter: 's',
     name: "slow node",
     summary: "The node takes longer to process each event, so its queue grows.",
@@ -48,7 +48,7 @@ pub const SLOW: Variant = Variant {
 };
 
 /// A process pause that preserves all memory, such as a GC pause.
-pub const PAUSED: Variant = Variant {
+pub(crate) const PAUSED: Variant = Variant {
     letter: 'p',
     name: "pause",
     summary: "The process and its timers pause, as in a long garbage collection, while messages \
@@ -63,7 +63,7 @@ pub const PAUSED: Variant = Variant {
 };
 
 /// A clock that jumps.
-pub const STEPPED: Variant = Variant {
+pub(crate) const STEPPED: Variant = Variant {
     letter: 'j',
     name: "clock step",
     summary: "The node's clock jumps forwards or backwards, once.",
@@ -77,7 +77,7 @@ pub const STEPPED: Variant = Variant {
 };
 
 /// A clock that runs at the wrong speed.
-pub const DRIFTING: Variant = Variant {
+pub(crate) const DRIFTING: Variant = Variant {
     letter: 'd',
     name: "clock drift",
     summary: "The node's clock runs too fast or too slow, and so do its timers.",
@@ -91,7 +91,7 @@ pub const DRIFTING: Variant = Variant {
 };
 
 /// A link that adds latency to every message (a performance failure).
-pub const SLOW_LINK: Variant = Variant {
+pub(crate) const SLOW_LINK: Variant = Variant {
     letter: 'l',
     name: "slow link",
     summary: "One direction of one link adds latency.",
@@ -112,7 +112,7 @@ pub const SLOW_LINK: Variant = Variant {
 };
 
 /// A correct response sent too early, before fsync completes.
-pub const EARLY: Variant = Variant {
+pub(crate) const EARLY: Variant = Variant {
     letter: 'e',
     name: "early answer",
     summary: "The node sends votes and acks without waiting for fsync.",
@@ -137,7 +137,7 @@ const DISK_CITATION: &str = "H. S. Gunawi et al., Fail-slow at scale: evidence o
     performance faults in large production systems, FAST 2018";
 
 /// A disk on which every write is slow (a performance failure).
-pub const SLOW_DISK: Variant = Variant {
+pub(crate) const SLOW_DISK: Variant = Variant {
     letter: 'w',
     name: "slow disk",
     summary: "Each disk write takes longer, which delays the messages that depend on it.",
@@ -151,7 +151,7 @@ pub const SLOW_DISK: Variant = Variant {
 };
 
 /// A disk whose writes never complete.
-pub const FROZEN_DISK: Variant = Variant {
+pub(crate) const FROZEN_DISK: Variant = Variant {
     letter: 'f',
     name: "frozen disk",
     summary: "The node's disk hangs: writes neither complete nor return an error.",
@@ -164,36 +164,36 @@ pub const FROZEN_DISK: Variant = Variant {
     make: |target, _| FaultSpec::FrozenDisk { node: target.clone() },
 };
 
-pub fn plan_disk_fault(node: &Target, disk_fault: DiskFault) -> Plan {
+pub(crate) fn plan_disk_fault(node: &Target, disk_fault: DiskFault) -> Plan {
     plan_on(node, vec![FaultPrimitive::Write { node: node_selector(node), fault: disk_fault }])
 }
 
-pub fn plan_reply_before_fsync(node: &Target) -> Plan {
+pub(crate) fn plan_reply_before_fsync(node: &Target) -> Plan {
     plan_on(node, vec![FaultPrimitive::ReplyBeforeFsync { node: node_selector(node) }])
 }
 
 /// Plans a slow node by setting its service time: how long it takes to process each event.
-pub fn plan_slow_node(node: &Target, time_per_event: Span) -> Plan {
+pub(crate) fn plan_slow_node(node: &Target, time_per_event: Span) -> Plan {
     plan_on(node, vec![FaultPrimitive::Service { node: node_selector(node), time: time_per_event }])
 }
 
-pub fn plan_pause(node: &Target, lasts: Option<Span>) -> Plan {
+pub(crate) fn plan_pause(node: &Target, lasts: Option<Span>) -> Plan {
     let pause = FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Paused };
     Plan { duration: lasts, ..plan_on(node, vec![pause]) }
 }
 
-pub fn plan_clock_jump(node: &Target, by: Shift) -> Plan {
+pub(crate) fn plan_clock_jump(node: &Target, by: Shift) -> Plan {
     let jump =
         FaultPrimitive::Clock { node: node_selector(node), step_us: by.micros, drift_ppm: 0 };
     plan_on(node, vec![jump])
 }
 
-pub fn plan_clock_drift(node: &Target, drift_ppm: i32) -> Plan {
+pub(crate) fn plan_clock_drift(node: &Target, drift_ppm: i32) -> Plan {
     let drift = FaultPrimitive::Clock { node: node_selector(node), step_us: 0, drift_ppm };
     plan_on(node, vec![drift])
 }
 
-pub fn plan_slow_link(from: &Target, to: &Target, by: Span, jitter: Span) -> Plan {
+pub(crate) fn plan_slow_link(from: &Target, to: &Target, by: Span, jitter: Span) -> Plan {
     let delay = Some(Latency::Uniform(by, by + jitter));
     plan_on_link(from, to, LinkImpairment { delay, ..LinkImpairment::default() })
 }

@@ -48,7 +48,7 @@ pub static KIND: Kind = Kind {
 };
 
 /// Display names. The headline is the UI's status text; its number is a priority, lowest first.
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "accountability",
     violation: "wrong or missing evidence",

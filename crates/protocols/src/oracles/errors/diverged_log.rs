@@ -31,7 +31,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(DivergedLog::default()),
 };
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no divergent log",
     violation: "divergent log",

@@ -27,7 +27,7 @@ pub static KIND: Kind = Kind {
 };
 
 /// Display names. The headline is the UI's status text; its number is a priority, lowest first.
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "agreement (IC1)",
     violation: "conflicting decisions",
@@ -89,7 +89,7 @@ impl Oracle for LieutenantAgreement {
 
 /// The order that the commander has issued, or that a lieutenant has decided to obey.
 #[derive(Clone, Copy, Debug)]
-pub struct OrderDecision {
+pub(crate) struct OrderDecision {
     pub general: Address,
     /// The order's sequence number.
     pub number: u64,
@@ -99,12 +99,12 @@ pub struct OrderDecision {
 
 impl OrderDecision {
     /// Returns the commander's order, if `record` reports one.
-    pub fn by_commander(record: &Record, truth: &GroundTruth) -> Option<OrderDecision> {
+    pub(crate) fn by_commander(record: &Record, truth: &GroundTruth) -> Option<OrderDecision> {
         OrderDecision::by_role(record, truth, Role::Coordinator)
     }
 
     /// Returns a lieutenant's decision, if `record` reports one.
-    pub fn by_lieutenant(record: &Record, truth: &GroundTruth) -> Option<OrderDecision> {
+    pub(crate) fn by_lieutenant(record: &Record, truth: &GroundTruth) -> Option<OrderDecision> {
         OrderDecision::by_role(record, truth, Role::Participant)
     }
 

@@ -32,7 +32,7 @@ pub(super) struct Loyalty {
 }
 
 impl Loyalty {
-    pub fn new(bounds: &Bounds) -> Loyalty {
+    pub(crate) fn new(bounds: &Bounds) -> Loyalty {
         Loyalty {
             traitors: BTreeSet::new(),
             last_restarts: BTreeMap::new(),
@@ -43,7 +43,7 @@ impl Loyalty {
     }
 
     /// Records new traitors, restarts, switches of signatures and the start of each order.
-    pub fn observe(&mut self, record: &Record, truth: &GroundTruth) {
+    pub(crate) fn observe(&mut self, record: &Record, truth: &GroundTruth) {
         self.traitors.extend(new_traitors(record));
         if let Some(node) = truth.just_restarted() {
             self.last_restarts.insert(node, record.at);
@@ -64,13 +64,13 @@ impl Loyalty {
         }
     }
 
-    pub fn is_traitor(&self, general: Address) -> bool {
+    pub(crate) fn is_traitor(&self, general: Address) -> bool {
         self.traitors.contains(&general)
     }
 
     /// Returns whether `lieutenant` is not a traitor, and has neither restarted nor changed its
     /// algorithm since the order with this number began.
-    pub fn is_loyal(&self, lieutenant: Address, order_number: u64) -> bool {
+    pub(crate) fn is_loyal(&self, lieutenant: Address, order_number: u64) -> bool {
         if self.is_traitor(lieutenant) {
             return false;
         }

@@ -26,7 +26,7 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(LaggingReplica::new(bounds)),
 };
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "replicas up to date",
     violation: "lagging replica",

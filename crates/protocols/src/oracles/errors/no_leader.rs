@@ -20,7 +20,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(NoLeader::default()),
 };
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "leader present",
     violation: "no leader",

@@ -22,7 +22,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(RepeatedWork::default()),
 };
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no repeated work",
     violation: "repeated work",

@@ -18,7 +18,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(StaleLeader::default()),
 };
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no stale leader",
     violation: "stale leader",

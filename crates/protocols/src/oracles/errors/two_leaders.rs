@@ -21,7 +21,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(TwoLeaders::default()),
 };
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "at most one leader",
     violation: "two leaders",

@@ -24,7 +24,7 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(Available::new(bounds)),
 };
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "availability",
     violation: "failed request",

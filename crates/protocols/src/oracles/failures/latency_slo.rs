@@ -23,7 +23,7 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(LatencySlo::new(bounds)),
 };
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "latency SLO",
     violation: "slow request",

@@ -29,7 +29,7 @@ pub static SERVED: Kind = Kind {
 };
 
 /// Display names. The headline is the UI's status text; its number is a priority, lowest first.
-pub static SERVED_PROPERTY: Property = Property {
+pub(crate) static SERVED_PROPERTY: Property = Property {
     kind: &SERVED,
     guarantee: "success rate",
     violation: "high error rate",
@@ -47,7 +47,7 @@ pub static WHOLE: Kind = Kind {
     make: |_, _| Box::new(ServiceLevel::new(&WHOLE, Criterion::Complete)),
 };
 
-pub static WHOLE_PROPERTY: Property = Property {
+pub(crate) static WHOLE_PROPERTY: Property = Property {
     kind: &WHOLE,
     guarantee: "complete responses",
     violation: "partial response",
@@ -65,7 +65,7 @@ pub static FRESH: Kind = Kind {
     make: |_, _| Box::new(ServiceLevel::new(&FRESH, Criterion::Fresh)),
 };
 
-pub static FRESH_PROPERTY: Property = Property {
+pub(crate) static FRESH_PROPERTY: Property = Property {
     kind: &FRESH,
     guarantee: "freshness",
     violation: "stale response",
@@ -84,7 +84,7 @@ pub static SLOWDOWN_KIND: Kind = Kind {
     make: |bounds, _| Box::new(ServiceLevel::new(&SLOWDOWN_KIND, Criterion::Fast(bounds.on_time))),
 };
 
-pub static SLOWDOWN_PROPERTY: Property = Property {
+pub(crate) static SLOWDOWN_PROPERTY: Property = Property {
     kind: &SLOWDOWN_KIND,
     guarantee: "usual latency",
     violation: "slowdown",
@@ -99,7 +99,7 @@ pub static SLOWDOWN_PROPERTY: Property = Property {
 
 /// The mean latency of a run before its first fault.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct BaselineLatency {
+pub(crate) struct BaselineLatency {
     /// Number of responses before the first fault.
     responses: u64,
     /// The sum of their latencies, in microseconds.
@@ -109,12 +109,12 @@ pub struct BaselineLatency {
 
 impl BaselineLatency {
     /// Stops updating the mean latency. Call this once a fault has been injected.
-    pub const fn freeze(&mut self) {
+    pub(crate) const fn freeze(&mut self) {
         self.is_frozen = true;
     }
 
     /// Adds `latency` to the mean, unless `freeze` has been called.
-    pub const fn record(&mut self, latency: Span) {
+    pub(crate) const fn record(&mut self, latency: Span) {
         if !self.is_frozen {
             self.responses += 1;
             self.total_micros += latency.0;
@@ -123,7 +123,7 @@ impl BaselineLatency {
 
     /// Returns whether `latency` is more than ten times the mean from before the first fault. This
     /// is false until `freeze` is called.
-    pub const fn is_exceeded(&self, latency: Span) -> bool {
+    pub(crate) const fn is_exceeded(&self, latency: Span) -> bool {
         if !self.is_frozen || self.responses == 0 {
             return false;
         }
@@ -136,7 +136,7 @@ impl BaselineLatency {
 pub const WINDOW: Span = Span::secs(10);
 /// Minimum number of requests in the sliding window over which the SLO is checked. If requests are
 /// rare, the window reaches further back to include this many.
-pub const WINDOW_REQUESTS_MIN: usize = 10;
+pub(crate) const WINDOW_REQUESTS_MIN: usize = 10;
 /// The SLO is also checked separately for each request type and each traffic source. Such a group
 /// violates it only if at least this many of its requests failed.
 const GROUP_FAILURES_MIN: usize = 5;

@@ -35,7 +35,7 @@ pub static KIND: Kind = Kind {
 /// If several status headlines of one group apply at once, the one with the lowest rank is shown.
 const HEADLINE_RANK: u8 = 200;
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "eventual accuracy",
     violation: "lasting false suspicion",

@@ -41,7 +41,7 @@ pub static KIND: Kind = Kind {
 /// If several status headlines of one group apply at once, the one with the lowest rank is shown.
 const HEADLINE_RANK: u8 = 170;
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "completeness",
     violation: "undetected crash",

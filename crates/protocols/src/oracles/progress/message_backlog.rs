@@ -20,7 +20,7 @@ pub static KIND: Kind = Kind {
 /// If several status headlines of one group apply at once, the one with the lowest rank is shown.
 const HEADLINE_RANK: u8 = 90;
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "message processing",
     violation: "unprocessed messages",
@@ -35,7 +35,7 @@ pub static PROPERTY: Property = Property {
 
 /// The causes in a queue's `ProtocolEvent::Impaired` that count as a liveness violation. The queue
 /// reports `Recovered` with the same cause when it recovers.
-pub const VIOLATIONS: [&str; 3] = [BACKLOG, FAILING_MESSAGES, DEAD_LETTERS];
+pub(crate) const VIOLATIONS: [&str; 3] = [BACKLOG, FAILING_MESSAGES, DEAD_LETTERS];
 
 #[derive(Clone, Debug, Default)]
 struct MessageBacklog {

@@ -56,7 +56,7 @@ pub(super) struct OneWayDetector {
 impl OneWayDetector {
     /// Records that `receiver` got an update that `writer` created. This shows that `receiver`
     /// can receive and that `writer` can send. A node that stores its own update shows neither.
-    pub fn record_delivery(&mut self, receiver: Address, writer: Address) {
+    pub(crate) fn record_delivery(&mut self, receiver: Address, writer: Address) {
         if receiver != writer {
             self.waits.remove(&(receiver, WaitingTo::Receive));
             self.waits.remove(&(writer, WaitingTo::Send));
@@ -64,13 +64,13 @@ impl OneWayDetector {
     }
 
     /// Starts all waits again, because a fault has ended or a node has stopped or started.
-    pub fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.waits.clear();
     }
 
     /// Adds the time since the last sample to the wait of each listed node. A node that is listed
     /// for several updates counts once in each direction.
-    pub fn sample(&mut self, waiters: Vec<Waiter>, now: Instant) {
+    pub(crate) fn sample(&mut self, waiters: Vec<Waiter>, now: Instant) {
         let elapsed = now.since(self.last_sample);
         self.last_sample = now;
 
@@ -91,7 +91,7 @@ impl OneWayDetector {
     }
 
     /// Returns a wait that has reached `bound` in total, and was still going on recently.
-    pub fn overdue(&self, bound: Span, now: Instant) -> Option<&Wait> {
+    pub(crate) fn overdue(&self, bound: Span, now: Instant) -> Option<&Wait> {
         self.waits
             .values()
             .find(|wait| wait.total >= bound && now.since(wait.last_waiting_at) < RECENT)

@@ -30,14 +30,14 @@ pub(super) struct Stored {
 
 impl Stored {
     /// The state of a key that a node does not have. Its version is lower than any real one.
-    pub const NOTHING: Stored = Stored {
+    pub(crate) const NOTHING: Stored = Stored {
         version: (0, Address::Node(0)),
         has_value: false,
         at: Instant::ZERO,
         event: EventId(0),
     };
 
-    pub const fn new(stored: &StoredVersion, record: &Record) -> Stored {
+    pub(crate) const fn new(stored: &StoredVersion, record: &Record) -> Stored {
         let has_value = stored.value != DELETED;
         Stored { version: stored.version, has_value, at: record.at, event: record.id }
     }
@@ -66,7 +66,7 @@ pub(super) struct OpenWrites {
 
 impl OpenWrites {
     /// Updates the open writes from `record`. Returns the write that it acknowledges, if any.
-    pub fn observe(&mut self, record: &Record) -> Option<AcknowledgedWrite> {
+    pub(crate) fn observe(&mut self, record: &Record) -> Option<AcknowledgedWrite> {
         match &record.what {
             EventKind::Client(ClientReport::Called { call, op: Op::Write { key, value } }) => {
                 let write = OpenWrite { value: *value, oldest_attempt: None };

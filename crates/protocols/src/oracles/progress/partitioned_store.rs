@@ -35,7 +35,7 @@ pub(super) struct PartitionDetector {
 
 impl PartitionDetector {
     /// Creates a detector. `bound` is the time allowed for an update to reach every node.
-    pub fn new(bound: Span) -> PartitionDetector {
+    pub(crate) fn new(bound: Span) -> PartitionDetector {
         PartitionDetector {
             silence_min: bound + bound,
             last_received: OrdMap::new(),
@@ -45,29 +45,29 @@ impl PartitionDetector {
     }
 
     /// Records that `receiver` got a write from `writer`.
-    pub fn record_write(&mut self, receiver: Address, writer: Address, now: Instant) {
+    pub(crate) fn record_write(&mut self, receiver: Address, writer: Address, now: Instant) {
         if receiver != writer {
             self.last_received.insert((receiver, writer), now);
         }
     }
 
     /// Records that `node` restarted or resumed.
-    pub fn record_up(&mut self, node: Address, now: Instant) {
+    pub(crate) fn record_up(&mut self, node: Address, now: Instant) {
         self.up_since.insert(node, now);
     }
 
-    pub fn is_check_due(&self, now: Instant) -> bool {
+    pub(crate) fn is_check_due(&self, now: Instant) -> bool {
         now.since(self.last_check) >= CHECK_INTERVAL
     }
 
-    pub fn record_check(&mut self, now: Instant) {
+    pub(crate) fn record_check(&mut self, now: Instant) {
         self.last_check = now;
     }
 
     /// Returns the key whose replicas have differed the longest because of a partition. Returns
     /// `None` unless they have differed for at least `silence_min` and the running nodes are split
     /// into groups that exchange no writes.
-    pub fn longest_divergence(
+    pub(crate) fn longest_divergence(
         &self,
         divergences: impl Iterator<Item = Divergence>,
         running: impl Iterator<Item = Address>,

@@ -36,7 +36,7 @@ pub static KIND: Kind = Kind {
 /// If several status headlines of one group apply at once, the one with the lowest rank is shown.
 const HEADLINE_RANK: u8 = 180;
 
-pub static PROPERTY: Property = Property {
+pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "strong completeness",
     violation: "undetected crash",

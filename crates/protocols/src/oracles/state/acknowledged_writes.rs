@@ -21,7 +21,7 @@ use crate::oracles::finding_facts::Request;
 use crate::oracles::{Kind, Signal, Subject, Subscriptions};
 
 /// Maximum number of lost writes reported for one event, oldest first. One can lose a whole log.
-pub const REPORTED_WRITES_MAX: usize = 8;
+pub(crate) const REPORTED_WRITES_MAX: usize = 8;
 
 /// The writes of the clients, without those that were rejected.
 #[derive(Clone, Debug, Default)]
@@ -52,18 +52,18 @@ struct Write {
 #[derive(Clone, Copy, Debug)]
 pub struct LostWrite {
     pub request: Request,
-    pub key: u64,
+    pub(crate) key: u64,
     /// The record in which the client received the acknowledgement.
-    pub acknowledgement: EventId,
+    pub(crate) acknowledgement: EventId,
 }
 
 impl LostWrite {
-    pub const fn subject(&self) -> Subject {
+    pub(crate) const fn subject(&self) -> Subject {
         Subject::Call(self.request.0, self.request.1)
     }
 
     /// Reports that no node has this write, as the `Missing` record `record` shows.
-    pub fn signal(&self, kind: &Kind, record: &Record) -> Signal {
+    pub(crate) fn signal(&self, kind: &Kind, record: &Record) -> Signal {
         let subject = self.subject();
         let text =
             format!("write {subject} was acknowledged, but no node has its value of k{}", self.key);
@@ -73,7 +73,7 @@ impl LostWrite {
 
 impl AcknowledgedWrites {
     /// The records that `observe` must receive.
-    pub const NEEDS: Subscriptions = Subscriptions::CALLS
+    pub(crate) const NEEDS: Subscriptions = Subscriptions::CALLS
         .and(Subscriptions::COPIES)
         .and(Subscriptions::REPEATED_WORK)
         .and(Subscriptions::REST);

@@ -9,7 +9,7 @@ use faultlab_sim::{
 };
 
 /// Number of completed operations kept for display. Exceeds the row count of any screen.
-pub const RECENT_MAX: usize = 256;
+pub(crate) const RECENT_MAX: usize = 256;
 /// No request is overdue before it has waited this long.
 const OVERDUE_MIN: Span = Span::secs(1);
 
@@ -43,9 +43,9 @@ impl Operation {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
     /// Number of requests that received a response.
-    pub answered: u32,
+    pub(crate) answered: u32,
     /// Number of requests that timed out.
-    pub unanswered: u32,
+    pub(crate) unanswered: u32,
     /// Highest response latency.
     pub slowest: Span,
 }
@@ -105,14 +105,14 @@ impl History {
     }
 
     /// Records the slot in which a pending request was decided. Only the first slot is kept.
-    pub fn record_decided_slot(&mut self, request_key: u64, slot: u64) {
+    pub(crate) fn record_decided_slot(&mut self, request_key: u64, slot: u64) {
         if let Some(open) = self.open.get_mut(&request_key) {
             open.slot.get_or_insert(slot);
         }
     }
 
     /// Returns the request with this `CallId::key`, if it is pending.
-    pub fn pending(&self, request_key: u64) -> Option<&Operation> {
+    pub(crate) fn pending(&self, request_key: u64) -> Option<&Operation> {
         self.open.get(&request_key)
     }
 
@@ -138,7 +138,7 @@ impl History {
     }
 
     /// Returns the number of pending operations.
-    pub fn waiting(&self) -> usize {
+    pub(crate) fn waiting(&self) -> usize {
         self.open.len()
     }
 

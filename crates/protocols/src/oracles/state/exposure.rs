@@ -10,7 +10,7 @@ use super::ground_truth::{GroundTruth, Member};
 
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the events are independent")]
-pub struct Exposure {
+pub(crate) struct Exposure {
     pub has_write_request: bool,
     pub has_acknowledged_write: bool,
     pub has_acknowledged_delete: bool,

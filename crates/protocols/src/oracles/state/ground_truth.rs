@@ -57,32 +57,32 @@ impl Member {
     }
 
     /// Returns whether the process is running: neither paused nor crashed.
-    pub const fn is_up(&self) -> bool {
+    pub(crate) const fn is_up(&self) -> bool {
         matches!(self.process_state, ProcessState::Up)
     }
 
-    pub const fn is_paused(&self) -> bool {
+    pub(crate) const fn is_paused(&self) -> bool {
         matches!(self.process_state, ProcessState::Paused)
     }
 
-    pub const fn is_crashed(&self) -> bool {
+    pub(crate) const fn is_crashed(&self) -> bool {
         matches!(self.process_state, ProcessState::Down)
     }
 
     /// Returns whether the node has ever reported a role, such as leader or follower.
-    pub fn has_reported_role(&self) -> bool {
+    pub(crate) fn has_reported_role(&self) -> bool {
         self.took_role != EventId::default()
     }
 
     /// Returns whether the node is a non-voting learner, whose replica does not count towards a
     /// quorum.
-    pub fn only_listens(&self) -> bool {
+    pub(crate) fn only_listens(&self) -> bool {
         self.is_learner
     }
 
     /// Returns `running` or `only paused`, for messages such as "n1 suspects n2, which is only
     /// paused". The node must not have crashed.
-    pub const fn way_of_life(&self) -> &'static str {
+    pub(crate) const fn way_of_life(&self) -> &'static str {
         if self.is_paused() { "only paused" } else { "running" }
     }
 }
@@ -93,12 +93,12 @@ pub struct EpochLeader {
     /// The leader's address.
     pub leader: Address,
     /// The trace record at which the node became leader.
-    pub event: EventId,
+    pub(crate) event: EventId,
 }
 
 /// A log truncation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Cut {
+pub(crate) struct Cut {
     /// The first log index that was removed.
     pub slot: u64,
     /// The first log entry that was removed.
@@ -108,7 +108,7 @@ pub struct Cut {
 /// The global state of a run.
 #[derive(Clone, Debug)]
 pub struct GroundTruth {
-    pub facts: ScenarioFacts,
+    pub(crate) facts: ScenarioFacts,
     epoch_noun: &'static str,
     /// The number of unavailable nodes that the cluster must tolerate.
     tolerated_nodes: u16,
@@ -189,7 +189,7 @@ impl GroundTruth {
     }
 
     /// Sets the number of unavailable nodes that the cluster must tolerate.
-    pub fn set_tolerated(&mut self, nodes: u16) {
+    pub(crate) fn set_tolerated(&mut self, nodes: u16) {
         self.tolerated_nodes = nodes;
     }
 
@@ -214,17 +214,17 @@ impl GroundTruth {
     }
 
     /// Iterates over the paused or crashed nodes in address order.
-    pub fn stopped_nodes(&self) -> impl Iterator<Item = Address> {
+    pub(crate) fn stopped_nodes(&self) -> impl Iterator<Item = Address> {
         self.members().filter(|(_, member)| !member.is_up()).map(|(node, _)| node)
     }
 
     /// Returns the live nodes that act as leader, in the order in which they became leader.
-    pub fn current_leaders(&self) -> &[Address] {
+    pub(crate) fn current_leaders(&self) -> &[Address] {
         &self.current_leaders
     }
 
     /// Returns the first leader of `epoch`.
-    pub fn epoch_leader(&self, epoch: u64) -> Option<EpochLeader> {
+    pub(crate) fn epoch_leader(&self, epoch: u64) -> Option<EpochLeader> {
         self.epoch_leaders.get(&epoch).copied()
     }
 
@@ -240,38 +240,38 @@ impl GroundTruth {
 
     /// Returns the time since which the system has been stable, meaning that no fault is active and
     /// all nodes are running.
-    pub fn stable_since(&self) -> Option<Instant> {
+    pub(crate) fn stable_since(&self) -> Option<Instant> {
         self.stable_since
     }
 
     /// Returns how long no fault has been active and all nodes have been running, or zero if that
     /// is not the case now.
-    pub fn stable_for(&self, now: Instant) -> Span {
+    pub(crate) fn stable_for(&self, now: Instant) -> Span {
         self.stable_since.map_or(Span::ZERO, |since| now.since(since))
     }
 
     /// Returns how long the system has been settled, or zero if it is not. It is settled while
     /// faults and process states do not change, and no more nodes are faulty or stopped than the
     /// cluster tolerates.
-    pub fn settled_for(&self, now: Instant) -> Span {
+    pub(crate) fn settled_for(&self, now: Instant) -> Span {
         self.settled_since.map_or(Span::ZERO, |since| now.since(since))
     }
 
     /// Returns whether no more nodes are faulty or stopped than the cluster tolerates.
-    pub const fn is_settled(&self) -> bool {
+    pub(crate) const fn is_settled(&self) -> bool {
         self.settled_since.is_some()
     }
 
     /// Returns whether the cluster is still allowed time to recover: it has settled, but less than
     /// `progress_bound` ago. A cluster that is not settled is not recovering.
-    pub fn is_recovering(&self, now: Instant) -> bool {
+    pub(crate) fn is_recovering(&self, now: Instant) -> bool {
         self.settled_since.is_some_and(|since| now.since(since) < self.progress_bound)
     }
 
     /// Returns whether the cluster should have recovered by now. That is so once faults and process
     /// states have not changed for longer than `bound`, provided that no more nodes are faulty or
     /// stopped than the cluster must tolerate.
-    pub fn has_had_time_to_recover(&self, now: Instant, bound: Span) -> bool {
+    pub(crate) fn has_had_time_to_recover(&self, now: Instant, bound: Span) -> bool {
         self.settled_for(now) > bound
     }
 
@@ -281,17 +281,17 @@ impl GroundTruth {
     }
 
     /// Returns what has happened so far that could reveal a violation.
-    pub const fn exposure(&self) -> &Exposure {
+    pub(crate) const fn exposure(&self) -> &Exposure {
         &self.exposure
     }
 
     /// Returns the time within which a settled cluster must make progress.
-    pub const fn progress_bound(&self) -> Span {
+    pub(crate) const fn progress_bound(&self) -> Span {
         self.progress_bound
     }
 
     /// Returns the time after which a client gives up on a request.
-    pub const fn deadline(&self) -> Span {
+    pub(crate) const fn deadline(&self) -> Span {
         self.deadline
     }
 
@@ -302,7 +302,7 @@ impl GroundTruth {
 
     /// Returns whether the cluster is still electing its first leader, without a fault. Two nodes
     /// can time out at nearly the same moment, and one then replaces the other. That is no error.
-    pub fn is_starting(&self, now: Instant) -> bool {
+    pub(crate) fn is_starting(&self, now: Instant) -> bool {
         now < self.facts.first_request && !self.exposure().has_fault
     }
 
@@ -311,7 +311,7 @@ impl GroundTruth {
     /// `Refused` has two meanings. With transactions, or before any value exists, the request
     /// failed. Otherwise it is the correct response of a write-once register, such as single-decree
     /// Paxos, that already has its value.
-    pub fn is_rejection(&self, outcome: Outcome) -> bool {
+    pub(crate) fn is_rejection(&self, outcome: Outcome) -> bool {
         match outcome {
             Outcome::Refused => self.has_transactions || !self.has_value,
             _ => outcome.failure().is_some(),
@@ -337,18 +337,18 @@ impl GroundTruth {
     }
 
     /// Returns whether a fault affects `node` or one of its links.
-    pub fn is_faulty(&self, node: Address) -> bool {
+    pub(crate) fn is_faulty(&self, node: Address) -> bool {
         self.affected_nodes.values().any(|nodes| nodes.contains(&node))
     }
 
     /// Returns the restarted node whose recovered log became known with the trace record just
     /// observed, if any.
-    pub fn just_restarted(&self) -> Option<Address> {
+    pub(crate) fn just_restarted(&self) -> Option<Address> {
         self.just_restarted
     }
 
     /// Returns the log truncation made by the trace record just observed, if any.
-    pub fn last_truncation(&self) -> Option<Cut> {
+    pub(crate) fn last_truncation(&self) -> Option<Cut> {
         self.last_truncation
     }
 
@@ -359,12 +359,12 @@ impl GroundTruth {
 
     /// If the trace record just observed is a decision, returns the first decision for its log
     /// slot, which may be the same one.
-    pub fn decision(&self) -> Option<&Decision> {
+    pub(crate) fn decision(&self) -> Option<&Decision> {
         self.decision.as_ref()
     }
 
     /// Returns the log entry appended by the trace record just observed, if any.
-    pub fn appended(&self) -> Option<&Entry> {
+    pub(crate) fn appended(&self) -> Option<&Entry> {
         self.appended.as_ref()
     }
 

@@ -58,12 +58,12 @@ impl Log {
     }
 
     /// Returns how many leading entries of this log match the decided (committed) log.
-    pub fn matching_prefix_len(&self) -> u64 {
+    pub(crate) fn matching_prefix_len(&self) -> u64 {
         self.matching_prefix_len
     }
 
     /// Returns the length of the common prefix of two logs.
-    pub fn common(&self, other: &Log) -> u64 {
+    pub(crate) fn common(&self, other: &Log) -> u64 {
         last_true(self.len().min(other.len()), |slot| self.hash_at(slot) == other.hash_at(slot))
     }
 
@@ -72,7 +72,7 @@ impl Log {
     }
 
     /// Appends an entry.
-    pub fn push(&mut self, slot: Slot, event: EventId) -> Entry {
+    pub(crate) fn push(&mut self, slot: Slot, event: EventId) -> Entry {
         self.cumulative_hash = chain_hash(self.cumulative_hash, slot);
         let entry = Entry { slot, chain: self.cumulative_hash, event };
         self.entries.push(entry);
@@ -80,7 +80,7 @@ impl Log {
     }
 
     /// Truncates the log to `len` entries and returns the first removed entry.
-    pub fn truncate(&mut self, len: u64) -> Option<Entry> {
+    pub(crate) fn truncate(&mut self, len: u64) -> Option<Entry> {
         let first = self.get(len + 1).copied()?;
         self.entries.truncate(len as usize);
         self.cumulative_hash = self.entries.last().map_or(0, |entry| entry.chain);
@@ -149,9 +149,9 @@ pub struct Decision {
     /// The decided value and its epoch.
     pub entry: Slot,
     /// The first node to learn the decision.
-    pub first_node: Address,
+    pub(crate) first_node: Address,
     /// The epoch in which the first node learned the decision.
-    pub epoch: u64,
+    pub(crate) epoch: u64,
     /// The trace record of the decision.
     pub event: EventId,
     /// For an acknowledged write, the trace record in which the client received the
@@ -164,7 +164,7 @@ pub struct Decision {
 
 impl Decision {
     /// Creates an unacknowledged decision.
-    pub fn new(entry: Slot, first_node: Address, epoch: u64, event: EventId) -> Decision {
+    pub(crate) fn new(entry: Slot, first_node: Address, epoch: u64, event: EventId) -> Decision {
         Decision { entry, first_node, epoch, event, acknowledged: None, cumulative_hash: 0 }
     }
 }
@@ -185,7 +185,6 @@ pub struct LogTracker {
 
 impl LogTracker {
     /// Returns the length of the contiguous decided prefix, which is also its last slot.
-    #[expect(clippy::len_without_is_empty, reason = "callers only count the slots")]
     pub fn len(&self) -> u64 {
         self.decided_prefix.len() as u64
     }
@@ -197,7 +196,7 @@ impl LogTracker {
     }
 
     /// Returns the first decision for `slot`, even if an earlier slot is still undecided.
-    pub fn find(&self, slot: u64) -> Option<&Decision> {
+    pub(crate) fn find(&self, slot: u64) -> Option<&Decision> {
         self.get(slot).or_else(|| self.out_of_order.get(&slot))
     }
 
@@ -256,7 +255,7 @@ impl LogTracker {
 
     /// Iterates over the acknowledged log slots in `(after, up_to]`. Scans at most `SCAN_MAX`
     /// slots.
-    pub fn acknowledged_in(
+    pub(crate) fn acknowledged_in(
         &self,
         after: u64,
         up_to: u64,

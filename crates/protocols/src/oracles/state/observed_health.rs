@@ -24,10 +24,10 @@ use crate::oracles::failures::windowed_slos::BaselineLatency;
 pub const LATELY: Span = Span::secs(2);
 /// Minimum number of recent attempts that must be late or unanswered for a node to count as
 /// unhealthy. A single one may be noise.
-pub const BAD_MIN: u32 = 2;
+pub(crate) const BAD_MIN: u32 = 2;
 /// Minimum percentage of recent attempts that must be late or unanswered for a node to count as
 /// unhealthy.
-pub const BAD_PERCENT: u32 = 1;
+pub(crate) const BAD_PERCENT: u32 = 1;
 
 /// A node's health state, which combines the users' view with one monitor's view. The two can
 /// differ (differential observability).
@@ -85,7 +85,7 @@ impl Users {
     }
 
     /// Counts one request attempt. `bad` means that its response was late or missing.
-    pub const fn add(&mut self, bad: bool) {
+    pub(crate) const fn add(&mut self, bad: bool) {
         self.all += 1;
         if bad {
             self.bad += 1;
@@ -115,9 +115,9 @@ pub struct NodeHealth {
     /// The node's current health state, which combines the users' view and the monitor's.
     pub cell: Cell,
     /// Time at which the node entered the current state.
-    pub since: Instant,
+    pub(crate) since: Instant,
     /// The trace record at which the node entered the current state.
-    pub began: EventId,
+    pub(crate) began: EventId,
     /// Whether the monitor considers the node unhealthy.
     pub is_unhealthy: bool,
     /// Time spent in each state before `since`, in the order of `Cell::ALL`.
@@ -222,7 +222,7 @@ impl ServiceBaselines {
 
 impl ObservedHealth {
     /// Creates a tracker for `nodes` nodes. A response slower than `on_time` counts as late.
-    pub fn new(nodes: u16, on_time: Span) -> ObservedHealth {
+    pub(crate) fn new(nodes: u16, on_time: Span) -> ObservedHealth {
         ObservedHealth {
             on_time,
             nodes,
@@ -237,7 +237,7 @@ impl ObservedHealth {
 
     /// Updates the state with one trace record.
     #[inline]
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         self.changes.clear();
         if let EventKind::Injected(_) = record.what
             && let Some(services) = &mut self.services
@@ -399,7 +399,7 @@ impl ObservedHealth {
     /// A graph of services has some such attempts even when healthy. There, an attempt is bad only
     /// after a fault has been injected, and a late response must also be far slower than before the
     /// fault.
-    pub fn is_bad(&self, sample: &Sample) -> bool {
+    pub(crate) fn is_bad(&self, sample: &Sample) -> bool {
         if !is_bad(sample, self.on_time) {
             return false;
         }

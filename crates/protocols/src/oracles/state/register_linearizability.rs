@@ -31,7 +31,7 @@ use imbl::OrdMap;
 /// One read or write of the register. Its times are logical: the trace record's number plus
 /// `FIRST_TIME`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct RegisterOp {
+pub(crate) struct RegisterOp {
     /// The request's `CallId::key`, or `INITIAL_WRITE_ID`.
     pub request_id: u64,
     /// Invocation time.
@@ -43,13 +43,13 @@ pub struct RegisterOp {
 }
 
 /// The request ID of the implicit write of a register's initial state, which has no trace record.
-pub const INITIAL_WRITE_ID: u64 = 0;
+pub(crate) const INITIAL_WRITE_ID: u64 = 0;
 /// Logical time of the first trace record. Times 0 and 1 are the invocation and response of the
 /// register's implicit initial write.
-pub const FIRST_TIME: u64 = 2;
+pub(crate) const FIRST_TIME: u64 = 2;
 /// Placeholder for the response time of an operation that has no response yet. It is later than
 /// every real time.
-pub const PENDING: u64 = u64::MAX;
+pub(crate) const PENDING: u64 = u64::MAX;
 
 /// Index in `Register::zones` of the zone of the initial, empty state.
 const INITIAL_ZONE: usize = 0;
@@ -77,7 +77,7 @@ impl Zone {
 
 /// Two operations, of which one completed before the other began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Precedence {
+pub(crate) struct Precedence {
     pub earlier: RegisterOp,
     pub later: RegisterOp,
 }
@@ -85,7 +85,7 @@ pub struct Precedence {
 /// A contradiction in a register's history: value A must have been written before value B, and also
 /// B before A.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cycle {
+pub(crate) struct Cycle {
     pub first: Value,
     pub second: Value,
     /// Evidence that `first` precedes `second`: an operation on the former that completed
@@ -98,7 +98,7 @@ pub struct Cycle {
 
 /// A linearizability violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Violation {
+pub(crate) enum Violation {
     /// A read returned a value whose write had not been invoked.
     Unwritten,
     /// A rejected write, and a read that returned its value.
@@ -109,7 +109,7 @@ pub enum Violation {
 
 /// The state of the linearizability check for one register.
 #[derive(Clone, Debug)]
-pub struct Register {
+pub(crate) struct Register {
     /// Writes that have neither completed nor been observed by a completed read, by value. They may
     /// or may not have taken effect.
     pending: OrdMap<u64, RegisterOp>,
@@ -128,7 +128,7 @@ pub struct Register {
 impl Register {
     /// Creates an empty register, modelled as an initial write of `None` before all other
     /// operations.
-    pub fn new() -> Register {
+    pub(crate) fn new() -> Register {
         let initial_write = RegisterOp {
             request_id: INITIAL_WRITE_ID,
             invoked_at: 0,
@@ -147,14 +147,14 @@ impl Register {
     }
 
     /// Records the invocation of a write, which may take effect at any later time, or never.
-    pub fn write_began(&mut self, value: u64, write: RegisterOp) {
+    pub(crate) fn write_began(&mut self, value: u64, write: RegisterOp) {
         self.pending.insert(value, write);
     }
 
     /// Records the completion of a write. This never violates linearizability: unless a read has
     /// already returned its value, the write can be ordered after every operation that has
     /// completed so far.
-    pub fn write_ended(&mut self, value: u64, responded_at: u64) {
+    pub(crate) fn write_ended(&mut self, value: u64, responded_at: u64) {
         if let Some(write) = self.pending.remove(&value) {
             let write = RegisterOp { responded_at, ..write };
             self.open_zone(value, write, write);
@@ -165,7 +165,11 @@ impl Register {
     ///
     /// # Errors
     /// Fails if a read already returned the value. The register must not be used after an error.
-    pub fn write_rejected(&mut self, value: u64, write: RegisterOp) -> Result<(), Violation> {
+    pub(crate) fn write_rejected(
+        &mut self,
+        value: u64,
+        write: RegisterOp,
+    ) -> Result<(), Violation> {
         self.pending.remove(&value);
         if let Some(&index) = self.zone_indexes.get(&value) {
             // The write never completed, so the first operation in its zone is a read.
@@ -180,7 +184,7 @@ impl Register {
     /// # Errors
     /// Fails if no ordering of the operations explains the value read. The history then stays
     /// non-linearizable, and the register must not be used again.
-    pub fn read_ended(&mut self, value: Value, read: RegisterOp) -> Result<(), Violation> {
+    pub(crate) fn read_ended(&mut self, value: Value, read: RegisterOp) -> Result<(), Violation> {
         let Some(value) = value else { return self.extend_zone(INITIAL_ZONE, read) };
         match self.zone_indexes.get(&value) {
             Some(&index) => self.extend_zone(index, read),

@@ -16,7 +16,7 @@ use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{Facts, Leadership, Notice, Proposal, Sign, has_kind};
 use crate::protocols::message_facts::{Claim, MessageFacts};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Coordinator, Role::Participant],
     diagram: super::diagram::diagram,
     leadership: Leadership::Fixed,

@@ -15,28 +15,28 @@ use smallvec::SmallVec;
 use crate::protocols::message_facts::Label;
 
 /// An order sent directly by the commander.
-pub static ORDER: MessageKind = MessageKind {
+pub(crate) static ORDER: MessageKind = MessageKind {
     name: "Order",
     glyph: '⚑',
     nature: MessageClass::Request,
     fields: &["order", "attack"],
 };
 /// An order relayed by a lieutenant.
-pub static REPORT: MessageKind = MessageKind {
+pub(crate) static REPORT: MessageKind = MessageKind {
     name: "Report",
     glyph: '»',
     nature: MessageClass::Control,
     fields: &["order", "attack", "hops"],
 };
 /// A signed order sent directly by the commander.
-pub static SIGNED_ORDER: MessageKind = MessageKind {
+pub(crate) static SIGNED_ORDER: MessageKind = MessageKind {
     name: "SignedOrder",
     glyph: '⚑',
     nature: MessageClass::Request,
     fields: &["order", "attack"],
 };
 /// A relayed order, signed by the commander and by each lieutenant that relayed it.
-pub static SIGNED_REPORT: MessageKind = MessageKind {
+pub(crate) static SIGNED_REPORT: MessageKind = MessageKind {
     name: "SignedReport",
     glyph: '»',
     nature: MessageClass::Control,
@@ -47,16 +47,16 @@ pub static SIGNED_REPORT: MessageKind = MessageKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Order {
     /// ID of the client request behind this order, packed into an integer by `CallId::key`.
-    pub call: u64,
+    pub(crate) call: u64,
     /// The key to write.
-    pub key: u64,
+    pub(crate) key: u64,
     /// The value to write.
-    pub value: u64,
+    pub(crate) value: u64,
 }
 
 impl Order {
     /// Creates the order for a client's write request.
-    pub const fn of(call: CallId, key: u64, value: u64) -> Order {
+    pub(crate) const fn of(call: CallId, key: u64, value: u64) -> Order {
         Order { call: call.key(), key, value }
     }
 
@@ -132,7 +132,7 @@ pub enum Message {
 
 impl Message {
     /// Returns the sequence number of the order that this message is about.
-    pub fn slot(&self) -> u64 {
+    pub(crate) fn slot(&self) -> u64 {
         match self {
             Message::Oral { slot, .. } => *slot,
             Message::Signed { order, .. } => {
@@ -143,7 +143,7 @@ impl Message {
     }
 
     /// Returns the order that the message carries.
-    pub fn order(&self) -> Option<Order> {
+    pub(crate) fn order(&self) -> Option<Order> {
         match self {
             Message::Oral { order, .. } => *order,
             Message::Signed { order, .. } => signed_content(order),
@@ -184,7 +184,7 @@ impl Message {
     }
 
     /// Returns the generals that the message passed through.
-    pub fn path(&self) -> Path {
+    pub(crate) fn path(&self) -> Path {
         match self {
             Message::Oral { path, .. } => path.clone(),
             Message::Signed { order, chain } => {
@@ -213,7 +213,7 @@ impl Message {
 
 /// Returns the long and short display labels of a message, or `None` to display the message type's
 /// name instead.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     let [_slot, attack, ..] = summary.values;
     Some(match summary.kind.name {
         "Order" | "SignedOrder" if attack == 1 => ("order: attack", "attack"),

@@ -85,24 +85,24 @@ use serde::{Deserialize, Serialize};
 use super::{Entry, InvalidSetting, ProtocolSpec};
 
 /// Maximum number of orders that a commander has in progress. Further orders are queued.
-pub const OPEN_MAX: usize = 16;
+pub(crate) const OPEN_MAX: usize = 16;
 /// Maximum number of queued orders. Further requests are dropped, and their clients retry.
-pub const WAITING_MAX: usize = 1_024;
+pub(crate) const WAITING_MAX: usize = 1_024;
 /// Maximum number of undecided orders that a lieutenant tracks, since traitors can fabricate
 /// orders.
-pub const HEARD_MAX: usize = 256;
+pub(crate) const HEARD_MAX: usize = 256;
 /// Maximum number of orders that wait for the commander's disk. They are all sent at once when it
 /// responds, and each lieutenant must have room for them.
 const UNSENT_MAX: usize = HEARD_MAX / 2;
 /// Maximum number of sequence numbers in a general's set of finished orders. When the set is full,
 /// the oldest is dropped. Every order up to the dropped one then counts as finished, and messages
 /// about it are ignored.
-pub const DONE_MAX: usize = 4_096;
+pub(crate) const DONE_MAX: usize = 4_096;
 /// Number of completed requests that the commander remembers in order to deduplicate retries.
-pub const ANSWERED_MAX: usize = 1_024;
+pub(crate) const ANSWERED_MAX: usize = 1_024;
 /// Maximum number of messages that agreeing on one order may take. More would make the simulation
 /// too slow.
-pub const MESSAGES_MAX: u64 = 200_000;
+pub(crate) const MESSAGES_MAX: u64 = 200_000;
 /// Maximum number of received order values that the UI's node inspector lists for a lieutenant.
 const RECEIVED_ROWS_MAX: usize = 9;
 
@@ -186,7 +186,7 @@ impl GeneralsSpec {
     ///
     /// # Errors
     /// Fails if `round`, `commander` or `depth` is out of range.
-    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         super::check_timer_range("round", &self.round)?;
         if self.commander.node().is_none_or(|node| node > nodes) {
             let message = format!("`{}` cannot be the commander", self.commander);
@@ -228,7 +228,7 @@ impl GeneralsSpec {
     }
 
     /// Returns the number of traitors tolerated among `nodes` generals.
-    pub fn faults_tolerated(&self, nodes: u16) -> u16 {
+    pub(crate) fn faults_tolerated(&self, nodes: u16) -> u16 {
         let depth = self.depth_for(nodes);
         if self.signatures { depth } else { depth.min(max_oral_traitors(nodes)) }
     }
@@ -242,7 +242,7 @@ const fn max_oral_traitors(nodes: u16) -> u16 {
 
 /// Returns the number of messages that the oral-message algorithm sends for one order, with `nodes`
 /// generals and `depth` relay rounds.
-pub fn messages(nodes: u16, depth: u16) -> u64 {
+pub(crate) fn messages(nodes: u16, depth: u16) -> u64 {
     let mut total: u64 = 0;
     let mut in_round: u64 = 1;
     for hops in 0..=depth {
@@ -291,7 +291,7 @@ pub enum Delta {
 
 /// An order in progress at the commander.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct IssuedOrder {
+pub(crate) struct IssuedOrder {
     call: CallId,
     order: Order,
     round: u16,
@@ -341,7 +341,7 @@ struct LogLine {
 impl State {
     /// Returns the values that this lieutenant has received for an undecided order.
     #[cfg(test)]
-    pub fn hearing(&self, slot: u64) -> Option<&ReceivedOrders> {
+    pub(crate) fn hearing(&self, slot: u64) -> Option<&ReceivedOrders> {
         self.received_orders.get(&slot)
     }
 }
@@ -353,7 +353,7 @@ impl Generals {
     }
 
     /// Returns the number of relay rounds, which is the recursion depth m in the paper.
-    pub fn depth(&self) -> u16 {
+    pub(crate) fn depth(&self) -> u16 {
         self.spec.depth_for(self.nodes)
     }
 

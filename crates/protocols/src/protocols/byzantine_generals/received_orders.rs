@@ -45,7 +45,7 @@ pub(super) struct Viewpoint {
 /// The versions of one order that a lieutenant has received, directly from the commander or relayed
 /// by other lieutenants.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct ReceivedOrders {
+pub(crate) struct ReceivedOrders {
     /// The current round, starting at 1. Messages from earlier rounds are ignored as late.
     pub round: u16,
     /// The unsigned orders received so far, keyed by the path of generals that relayed each one.
@@ -80,7 +80,7 @@ impl ReceivedOrders {
     }
 
     /// Returns the value received on `path`. A missing message counts as "retreat".
-    pub fn oral_order(&self, path: &[u16]) -> Option<Order> {
+    pub(crate) fn oral_order(&self, path: &[u16]) -> Option<Order> {
         self.oral.get(path).copied().flatten()
     }
 
@@ -181,7 +181,7 @@ pub(super) fn format_order(order: Option<Order>) -> String {
 }
 
 /// Returns the strict majority value, or "retreat" if there is none.
-pub fn majority(values: &[Option<Order>]) -> Option<Order> {
+pub(crate) fn majority(values: &[Option<Order>]) -> Option<Order> {
     let candidate = values.iter().find(|value| {
         let votes = values.iter().filter(|other| other == value).count();
         votes * 2 > values.len()
@@ -206,19 +206,19 @@ struct DecidedOrder {
 impl DecidedOrders {
     /// Stores an order's values, unless that would replace those of a later order. Orders can be
     /// decided out of turn.
-    pub fn insert(&mut self, slot: u64, received: ReceivedOrders) {
+    pub(crate) fn insert(&mut self, slot: u64, received: ReceivedOrders) {
         let entry = &mut self.0[DecidedOrders::index(slot)];
         if entry.as_ref().is_none_or(|previous| previous.slot <= slot) {
             *entry = Some(Arc::new(DecidedOrder { slot, received }));
         }
     }
 
-    pub fn get(&self, slot: u64) -> Option<&ReceivedOrders> {
+    pub(crate) fn get(&self, slot: u64) -> Option<&ReceivedOrders> {
         let order = self.0[DecidedOrders::index(slot)].as_ref()?;
         (order.slot == slot).then_some(&order.received)
     }
 
-    pub fn last_slot(&self) -> Option<u64> {
+    pub(crate) fn last_slot(&self) -> Option<u64> {
         self.0.iter().flatten().map(|order| order.slot).max()
     }
 

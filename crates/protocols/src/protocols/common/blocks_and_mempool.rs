@@ -22,10 +22,10 @@ use super::kv_store::{Applied, Command, Store};
 pub type Request = Signed<(CallId, Op)>;
 
 /// Maximum number of requests in a block.
-pub const REQUESTS_MAX: usize = 64;
+pub(crate) const REQUESTS_MAX: usize = 64;
 /// Maximum number of client requests that a replica holds while they wait to be proposed. Further
 /// requests are dropped, and their clients retry.
-pub const POOL_MAX: usize = 4_096;
+pub(crate) const POOL_MAX: usize = 4_096;
 
 /// Returns a request's ID: its client, serial number and attempt.
 fn request_id(request: &Request) -> CallId {
@@ -34,7 +34,7 @@ fn request_id(request: &Request) -> CallId {
 }
 
 /// Returns whether a request is signed by the client or monitor that it names.
-pub fn is_genuine(request: &Request) -> bool {
+pub(crate) fn is_genuine(request: &Request) -> bool {
     let client = request_id(request).client;
     request.signer() == client && !client.is_node()
 }
@@ -47,39 +47,39 @@ fn sort_key(request: &Request) -> (u32, Address) {
 }
 
 /// Returns the smallest count that exceeds two thirds of `nodes`.
-pub const fn quorum(nodes: u16) -> u16 {
+pub(crate) const fn quorum(nodes: u16) -> u16 {
     (nodes as u32 * 2 / 3 + 1) as u16
 }
 
 /// Same as [`faults_tolerated`], which keeps its name because it is part of the stable API.
-pub const fn faults_tolerated(nodes: u16) -> u16 {
+pub(crate) const fn faults_tolerated(nodes: u16) -> u16 {
     nodes.saturating_sub(1) / 3
 }
 
 /// Requests waiting to be proposed. Clients send to every replica, and each replica has its own
 /// pool.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Pool(BTreeMap<(u32, Address), Request>);
+pub(crate) struct Pool(BTreeMap<(u32, Address), Request>);
 
 impl Pool {
     /// Adds a request, unless the pool is full.
-    pub fn insert(&mut self, request: Request) {
+    pub(crate) fn insert(&mut self, request: Request) {
         if self.0.len() < POOL_MAX {
             self.0.insert(sort_key(&request), request);
         }
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Returns up to `REQUESTS_MAX` requests for the next block. Skips those that have already
     /// been proposed.
-    pub fn next(&self, is_proposed: impl Fn(&Request) -> bool) -> Arc<[Request]> {
+    pub(crate) fn next(&self, is_proposed: impl Fn(&Request) -> bool) -> Arc<[Request]> {
         self.0
             .values()
             .filter(|request| !is_proposed(request))
@@ -90,7 +90,7 @@ impl Pool {
 
     /// Like `next`, but also skips the requests that are too old for `store`. One of them would
     /// make the whole block invalid, and `settle` removes them only from the front of the pool.
-    pub fn next_unapplied(
+    pub(crate) fn next_unapplied(
         &self,
         store: &Store,
         is_proposed: impl Fn(&Request) -> bool,
@@ -100,7 +100,7 @@ impl Pool {
 
     /// Removes the requests of the executed `block` from the pool. Also removes requests that are
     /// too old to execute, because `store` can no longer tell whether it has applied them.
-    pub fn settle(&mut self, block: &Block, store: &Store) {
+    pub(crate) fn settle(&mut self, block: &Block, store: &Store) {
         for request in block.requests() {
             self.0.remove(&sort_key(request));
         }
@@ -121,7 +121,7 @@ pub struct BlockId(pub u64);
 
 impl BlockId {
     /// Placeholder hash that the first block of a chain uses as its parent.
-    pub const GENESIS: BlockId = BlockId(0);
+    pub(crate) const GENESIS: BlockId = BlockId(0);
 
     /// Returns a short, nonzero form of the hash for display.
     pub const fn short(self) -> u64 {
@@ -152,7 +152,12 @@ impl Block {
     /// Creates a block on top of `parent`. Heights start at 1. `salt` is any number that the
     /// proposer chooses, so that two blocks with the same requests can have different hashes. In a
     /// real blockchain, the timestamp and the proposer's ID serve this purpose.
-    pub fn new(height: u64, parent: BlockId, salt: u64, requests: Arc<[Request]>) -> Arc<Block> {
+    pub(crate) fn new(
+        height: u64,
+        parent: BlockId,
+        salt: u64,
+        requests: Arc<[Request]>,
+    ) -> Arc<Block> {
         let mut hash = mix(height ^ mix(parent.0 ^ mix(salt)));
         for request in &*requests {
             let (call, op) = request.value();
@@ -168,32 +173,32 @@ impl Block {
     }
 
     /// Returns the key under which the UI gives this block a display name.
-    pub fn item(&self) -> Item {
+    pub(crate) fn item(&self) -> Item {
         Item::Block { hash: self.id.0, height: self.height }
     }
 
     /// Returns the block's height, starting at 1.
-    pub fn height(&self) -> u64 {
+    pub(crate) fn height(&self) -> u64 {
         self.height
     }
 
     /// Returns the parent block's hash.
-    pub fn parent(&self) -> BlockId {
+    pub(crate) fn parent(&self) -> BlockId {
         self.parent
     }
 
-    pub fn requests(&self) -> &[Request] {
+    pub(crate) fn requests(&self) -> &[Request] {
         &self.requests
     }
 
     /// Lists the values that the block writes to `key`.
-    pub fn values_of(&self, key: u64) -> impl Iterator<Item = u64> {
+    pub(crate) fn values_of(&self, key: u64) -> impl Iterator<Item = u64> {
         self.requests.iter().filter_map(move |request| request.value().1.value_for(key))
     }
 
     /// Returns whether a replica with this store may vote for the block. It must contain 1 to
     /// `REQUESTS_MAX` requests in sorted order, each signed by its client and not yet executed.
-    pub fn is_valid(&self, store: &Store) -> bool {
+    pub(crate) fn is_valid(&self, store: &Store) -> bool {
         let is_sorted = self.requests.is_sorted_by(|a, b| sort_key(a) < sort_key(b));
         let has_valid_size = (1..=REQUESTS_MAX).contains(&self.requests.len());
         let is_executable =
@@ -202,12 +207,12 @@ impl Block {
     }
 
     /// Returns whether the block contains `request`.
-    pub fn holds(&self, request: &Request) -> bool {
+    pub(crate) fn holds(&self, request: &Request) -> bool {
         self.requests.binary_search_by_key(&sort_key(request), sort_key).is_ok()
     }
 
     /// Creates a conflicting block with the same height and parent, for equivocation.
-    pub fn contrary(&self) -> Arc<Block> {
+    pub(crate) fn contrary(&self) -> Arc<Block> {
         // Drop the last request, unless that would leave the block empty and therefore invalid.
         // The inverted salt changes the hash in either case.
         let requests = match self.requests() {
@@ -219,12 +224,12 @@ impl Block {
 
     /// Creates an invalid block for a Byzantine proposer that replays old requests. It has this
     /// block's height and parent, but its requests are copied from `old_block`.
-    pub fn replayed(&self, old_block: &Block) -> Arc<Block> {
+    pub(crate) fn replayed(&self, old_block: &Block) -> Arc<Block> {
         Block::new(self.height, self.parent, !self.salt, Arc::clone(&old_block.requests))
     }
 
     /// Returns a corrupted copy of this block, with a different hash. Simulates a bit flip on disk.
-    pub fn flipped(&self, bit: u64) -> Arc<Block> {
+    pub(crate) fn flipped(&self, bit: u64) -> Arc<Block> {
         let salt = self.salt ^ (1 << (bit % 64));
         Block::new(self.height, self.parent, salt, Arc::clone(&self.requests))
     }
@@ -232,12 +237,12 @@ impl Block {
     /// Returns the log entry that represents this block's request `call` in the invariant checks.
     /// The entry's `content` is the hash of the whole block, because replicas agree on blocks, not
     /// on single requests.
-    pub fn slot(&self, call: CallId) -> Slot {
+    pub(crate) fn slot(&self, call: CallId) -> Slot {
         Slot { epoch: self.height, value: call.key(), content: self.id.0 }
     }
 
     /// Applies the requests in order and calls `on_applied` with each result.
-    pub fn execute(&self, store: &mut Store, mut on_applied: impl FnMut(CallId, Applied)) {
+    pub(crate) fn execute(&self, store: &mut Store, mut on_applied: impl FnMut(CallId, Applied)) {
         for request in &*self.requests {
             let (call, op) = *request.value();
             // Always deduplicate (`once: true`). A signed request authorizes one execution, so a

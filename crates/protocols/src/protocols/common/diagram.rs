@@ -28,7 +28,7 @@ const NAMES_MAX: usize = 4;
 /// The most columns that each fact of a card may take, with its label.
 const FACT_WIDTHS: [usize; 3] = [13, 16, 16];
 /// The key whose value a card shows, unless the diagram is about another.
-pub const CARD_KEY: u64 = 1;
+pub(crate) const CARD_KEY: u64 = 1;
 /// Number of points of a curve. No plot is wider.
 pub const POINTS: u64 = 200;
 /// The text of a cell that has no value yet.
@@ -74,12 +74,12 @@ pub struct Fact {
 }
 
 impl Fact {
-    pub fn new(label: impl Into<String>, value: Cell) -> Fact {
+    pub(crate) fn new(label: impl Into<String>, value: Cell) -> Fact {
         Fact { label: label.into(), value, has_generated_name: false }
     }
 
     /// Creates a fact that says `none` if there is no value.
-    pub fn or_none(label: impl Into<String>, value: Option<impl ToString>) -> Fact {
+    pub(crate) fn or_none(label: impl Into<String>, value: Option<impl ToString>) -> Fact {
         Fact::new(label, value.map_or_else(|| Cell::of(Tone::Muted, "none"), Cell::plain))
     }
 
@@ -147,15 +147,15 @@ pub struct Column {
     /// none of the patterns.
     pub forms: &'static [&'static str],
     /// Whether only lessons show the column, because cards show the same. It must be the last one.
-    pub is_on_card: bool,
+    pub(crate) is_on_card: bool,
     /// Each name in the column, with the name that it had up to release 0.4.0. Lesson files written
     /// for those releases use the former names, and must stay valid.
-    pub former_names: Vec<Rename>,
+    pub(crate) former_names: Vec<Rename>,
 }
 
 /// The current and former names of a value in a column.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rename {
+pub(crate) struct Rename {
     pub current: String,
     pub former: String,
 }
@@ -177,13 +177,13 @@ impl Column {
     }
 
     /// Sets the patterns for the values that the column can show.
-    pub fn showing(self, forms: &'static [&'static str]) -> Column {
+    pub(crate) fn showing(self, forms: &'static [&'static str]) -> Column {
         Column { forms, ..self }
     }
 
     /// Records that the distinct `names` used to be shown, in this order, as `prefix` followed by
     /// `A`, `B` and so on.
-    pub fn formerly_lettered(
+    pub(crate) fn formerly_lettered(
         mut self,
         prefix: &str,
         names: impl Iterator<Item = String>,
@@ -259,7 +259,7 @@ impl Cell {
     }
 
     /// Creates a cell that has no value yet.
-    pub fn none() -> Cell {
+    pub(crate) fn none() -> Cell {
         Cell::of(Tone::Muted, NONE)
     }
 
@@ -288,7 +288,7 @@ impl Cell {
         cells
     }
 
-    pub fn votes(have: impl Into<usize>, needed: impl Into<usize>) -> Cell {
+    pub(crate) fn votes(have: impl Into<usize>, needed: impl Into<usize>) -> Cell {
         Cell::Votes { have: have.into(), needed: needed.into(), label: String::new() }
     }
 }
@@ -384,12 +384,12 @@ pub struct Storage {
 
 /// Lists the nodes as `names` does, and appends the verb that agrees with them: `n1 awaits`, `n1
 /// and n2 await`.
-pub fn nodes_that(nodes: &[u16], [singular, plural]: [&str; 2]) -> String {
+pub(crate) fn nodes_that(nodes: &[u16], [singular, plural]: [&str; 2]) -> String {
     format!("{} {}", names(nodes), english::agree(nodes.len(), singular, plural))
 }
 
 /// Names the nodes, or counts them if there are many: `n1 and n2`, `7 nodes`.
-pub fn names(nodes: &[u16]) -> String {
+pub(crate) fn names(nodes: &[u16]) -> String {
     if nodes.len() > NAMES_MAX {
         return format!("{} nodes", nodes.len());
     }
@@ -397,6 +397,6 @@ pub fn names(nodes: &[u16]) -> String {
 }
 
 /// Returns whether any two of the values differ.
-pub fn differ<T: PartialEq>(values: impl IntoIterator<Item = T>) -> bool {
+pub(crate) fn differ<T: PartialEq>(values: impl IntoIterator<Item = T>) -> bool {
     !values.into_iter().all_equal()
 }

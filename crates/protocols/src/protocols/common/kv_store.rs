@@ -23,7 +23,7 @@ use imbl::OrdMap;
 /// A client may have several requests pending, so keeping only its last outcome is not enough. The
 /// limit is large enough that a request has timed out by the time its outcome is evicted, even for
 /// a client that sends 1,000 requests per second with a two-second deadline.
-pub const CALLS_KEPT: usize = 8 * CallId::OPEN_MAX;
+pub(crate) const CALLS_KEPT: usize = 8 * CallId::OPEN_MAX;
 
 /// A deterministic hasher that gives the same result on every platform.
 #[derive(Debug, Default)]
@@ -69,12 +69,12 @@ impl Hasher for StableHasher {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Command {
     /// The client request and its attempt number.
-    pub call: CallId,
-    pub op: Op,
+    pub(crate) call: CallId,
+    pub(crate) op: Op,
     /// Whether to deduplicate retries of this request. The flag is part of the log entry so that
     /// every replica uses the same value, even if the user changes the deduplication setting before
     /// all replicas have applied the entry.
-    pub is_idempotent: bool,
+    pub(crate) is_idempotent: bool,
 }
 
 /// How many entries of a log are searched for an earlier attempt of a request.
@@ -83,7 +83,7 @@ const SEARCHED_MAX: usize = 64;
 /// Returns the trace annotation for a leader that appends `command` at `index` of its log:
 /// `Orders`, or `OrdersAgain` if the log already has an attempt of the same write. `command_at`
 /// looks up an index in the log.
-pub fn append_reaction(
+pub(crate) fn append_reaction(
     command: Command,
     index: u64,
     command_at: impl Fn(u64) -> Option<Command>,
@@ -113,7 +113,7 @@ impl Command {
     /// Returns the command with `FORGED_OFFSET` added to the value that it writes. A read is
     /// returned unchanged.
     #[must_use]
-    pub fn with_false_value(mut self) -> Command {
+    pub(crate) fn with_false_value(mut self) -> Command {
         if let Op::Write { value, .. } = &mut self.op {
             *value = value.wrapping_add(FORGED_OFFSET);
         }
@@ -121,24 +121,24 @@ impl Command {
     }
 
     /// Returns whether the command is a write.
-    pub const fn writes(&self) -> bool {
+    pub(crate) const fn writes(&self) -> bool {
         matches!(self.op, Op::Write { .. })
     }
 }
 
 /// Converts a log entry to the protocol-independent `Slot` that the property checkers (oracles)
 /// read. An entry without a command is a no-op.
-pub fn slot(epoch: u64, command: Option<&Command>) -> Slot {
+pub(crate) fn slot(epoch: u64, command: Option<&Command>) -> Slot {
     command.map_or(Slot::no_op(epoch), |command| Slot::of(epoch, command.call, command.op))
 }
 
 /// Number of low bits of a stored value that a bit-flip fault can hit. Limited so that the
 /// corrupted value is still plausible.
-pub const BITS: u64 = 32;
+pub(crate) const BITS: u64 = 32;
 
 /// Flips one bit in the value of one write in `commands`. The random number `bit` selects both the
 /// write and the bit. Returns `false` if there are no writes.
-pub fn flip_one<'a>(commands: impl Iterator<Item = &'a mut Command>, bit: u64) -> bool {
+pub(crate) fn flip_one<'a>(commands: impl Iterator<Item = &'a mut Command>, bit: u64) -> bool {
     let mut values: Vec<&mut u64> = commands
         .filter_map(|command| match &mut command.op {
             Op::Write { value, .. } => Some(value),
@@ -157,7 +157,7 @@ pub fn flip_one<'a>(commands: impl Iterator<Item = &'a mut Command>, bit: u64) -
 
 /// The result of applying a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Applied {
+pub(crate) enum Applied {
     /// The command was applied for the first time.
     Fresh(Outcome),
     /// The command was already applied, with this outcome. The store is unchanged.
@@ -220,28 +220,28 @@ impl Store {
     }
 
     /// Iterates over the key-value pairs in key order.
-    pub fn values(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
+    pub(crate) fn values(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
         self.values.iter().map(|(key, value)| (*key, *value))
     }
 
     /// Returns `Duplicate` or `Forgotten` for a request that must not be applied again, or `None`
     /// for a new one.
-    pub fn known(&self, call: CallId) -> Option<Applied> {
+    pub(crate) fn known(&self, call: CallId) -> Option<Applied> {
         self.sessions.get(&call.series())?.lookup(call.serial)
     }
 
     /// Returns whether applying `command` would make a write take effect a second time.
-    pub fn would_repeat(&self, command: &Command) -> bool {
+    pub(crate) fn would_repeat(&self, command: &Command) -> bool {
         !command.is_idempotent && command.writes() && self.has_applied(command.call)
     }
 
-    pub fn has_applied(&self, call: CallId) -> bool {
+    pub(crate) fn has_applied(&self, call: CallId) -> bool {
         matches!(self.known(call), Some(Applied::Duplicate(_)))
     }
 
     /// Applies a command to the store. If `command.is_idempotent` is set, a request that was
     /// already applied is not applied again.
-    pub fn apply(&mut self, command: &Command) -> Applied {
+    pub(crate) fn apply(&mut self, command: &Command) -> Applied {
         let serial = command.call.serial;
         let series = command.call.series();
         let (session, is_new_session) = match self.sessions.get_mut(&series) {
@@ -267,7 +267,7 @@ impl Store {
     }
 
     /// Returns a hash of the store's contents, including the deduplication table.
-    pub fn digest(&self) -> u64 {
+    pub(crate) fn digest(&self) -> u64 {
         let mut digest = StableHasher::default();
         self.hash(&mut digest);
         digest.finish()
@@ -275,7 +275,7 @@ impl Store {
 
     /// Flips one bit in one value, both chosen by the random number `bit`. Returns `false` if the
     /// store is empty.
-    pub fn flip(&mut self, bit: u64) -> bool {
+    pub(crate) fn flip(&mut self, bit: u64) -> bool {
         let count = self.values.len() as u64;
         if count == 0 {
             return false;

@@ -50,34 +50,34 @@ pub struct Moment<'a> {
 
 impl<'a> Moment<'a> {
     /// Returns every node's state, or `None` if the run is not one of protocol `P`.
-    pub fn states<P: Protocol>(&self) -> Option<NodeStates<'a, P>> {
+    pub(crate) fn states<P: Protocol>(&self) -> Option<NodeStates<'a, P>> {
         NodeStates::of(self.world)
     }
 
     /// Returns whether the screen follows one topic.
-    pub const fn is_following(&self) -> bool {
+    pub(crate) const fn is_following(&self) -> bool {
         self.followed.is_some()
     }
 
     /// Returns the followed topic.
-    pub fn topic(&self) -> Option<Topic> {
+    pub(crate) fn topic(&self) -> Option<Topic> {
         self.followed.map(|followed| followed.topic)
     }
 
     /// Returns the number of the followed instance of agreement, such as a ballot or a height.
-    pub fn instance(&self) -> Option<u64> {
+    pub(crate) fn instance(&self) -> Option<u64> {
         let Topic::Instance(_, number) = self.topic()? else { return None };
         Some(number)
     }
 
     /// Returns the node whose liveness is the followed topic, if it is in the cluster.
-    pub fn followed_member(&self) -> Option<u16> {
+    pub(crate) fn followed_member(&self) -> Option<u16> {
         let Topic::Member(member) = self.topic()? else { return None };
         self.node_numbers().find(|node| *node == member)
     }
 
     /// Returns the followed request, with the latest record in which it was sent or arrived.
-    pub fn request(&self) -> Option<(&'a Record, Op)> {
+    pub(crate) fn request(&self) -> Option<(&'a Record, Op)> {
         let Topic::Request(client, serial) = self.topic()? else { return None };
         for record in self.recent_records() {
             let (sender, message) = match &record.what {
@@ -96,17 +96,17 @@ impl<'a> Moment<'a> {
     }
 
     /// Lists the numbers of all nodes.
-    pub fn node_numbers(&self) -> impl Iterator<Item = u16> + Clone + use<> {
+    pub(crate) fn node_numbers(&self) -> impl Iterator<Item = u16> + Clone + use<> {
         1..=self.nodes.len() as u16
     }
 
     /// Returns whether a node is up, paused or down.
-    pub fn process_state(&self, node: u16) -> ProcessState {
+    pub(crate) fn process_state(&self, node: u16) -> ProcessState {
         self.nodes[usize::from(node - 1)].process_state
     }
 
     /// Lists the nodes that are neither crashed nor Byzantine.
-    pub fn correct_nodes(&self) -> impl Iterator<Item = u16> + Clone {
+    pub(crate) fn correct_nodes(&self) -> impl Iterator<Item = u16> + Clone {
         self.node_numbers().filter(|node| {
             self.process_state(*node) != ProcessState::Down
                 && !(self.is_byzantine)(Address::Node(*node))
@@ -114,19 +114,19 @@ impl<'a> Moment<'a> {
     }
 
     /// Lists the latest trace records, newest first.
-    pub fn recent_records(&self) -> impl Iterator<Item = &'a Record> {
+    pub(crate) fn recent_records(&self) -> impl Iterator<Item = &'a Record> {
         self.latest(RECORDS_MAX)
     }
 
     /// Lists up to `count` trace records, newest first.
-    pub fn latest(&self, count: usize) -> impl Iterator<Item = &'a Record> {
+    pub(crate) fn latest(&self, count: usize) -> impl Iterator<Item = &'a Record> {
         let ids = (0..self.world.next_record().0).rev().take(count);
         ids.map_while(|id| (self.record)(EventId(id)))
     }
 
     /// Collects each node's lag. Returns `None` in a lesson, whose text describes the cards without
     /// lags.
-    pub fn frontier(
+    pub(crate) fn frontier(
         &self,
         proposer: Option<u16>,
         unit: &'static str,
@@ -140,12 +140,12 @@ impl<'a> Moment<'a> {
     }
 
     /// Builds a card for each of the first `ROWS_MAX` nodes.
-    pub fn cards(&self, facts: impl Fn(u16) -> Vec<Fact>) -> Vec<Vec<Fact>> {
+    pub(crate) fn cards(&self, facts: impl Fn(u16) -> Vec<Fact>) -> Vec<Vec<Fact>> {
         self.node_numbers().take(ROWS_MAX).map(facts).collect()
     }
 
     /// Creates the fact for a node's value of `CARD_KEY`: `k1 = A`.
-    pub fn stored(&self, value: Option<u64>) -> Fact {
+    pub(crate) fn stored(&self, value: Option<u64>) -> Fact {
         let name = value.map(|value| self.names.value(value));
         let has_generated_name =
             value.is_some_and(|value| names::letter(self.names.lettered, value).is_none());
@@ -153,7 +153,7 @@ impl<'a> Moment<'a> {
     }
 
     /// Shows a replica's value of a key, and whether any replica has a newer one.
-    pub fn replica_facts(&self, key: u64, value: Option<u64>, is_behind: bool) -> Vec<Fact> {
+    pub(crate) fn replica_facts(&self, key: u64, value: Option<u64>, is_behind: bool) -> Vec<Fact> {
         let age = if is_behind { Cell::plain("old") } else { Cell::of(Tone::Good, "current") };
         let name = value.map(|value| self.names.value(value));
         vec![Fact::or_none("holds", name), Fact::new(format!("k{key} is"), age)]
@@ -161,7 +161,7 @@ impl<'a> Moment<'a> {
 
     /// Builds a table with a row for each of the first `ROWS_MAX` nodes. If `fault_target` is not
     /// among them, it gets the first row, and the last of the others is left out.
-    pub fn table(&self, columns: Vec<Column>, cells: impl Fn(u16) -> Vec<Cell>) -> Body {
+    pub(crate) fn table(&self, columns: Vec<Column>, cells: impl Fn(u16) -> Vec<Cell>) -> Body {
         let mut nodes: Vec<u16> = self.node_numbers().take(ROWS_MAX).collect();
         if let Some(target) = self.fault_target
             && usize::from(target) > ROWS_MAX

@@ -10,32 +10,32 @@ use super::defer_until_durable::DeferredEvents;
 
 /// A replica's latest vote while it is not durable, and the events that wait for it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct OwnVote {
+pub(crate) struct OwnVote {
     unsynced: Option<WriteId>,
     events: DeferredEvents,
 }
 
 impl OwnVote {
     /// Notes that the disk write `write_id` holds a vote.
-    pub const fn cast(&mut self, write_id: WriteId) {
+    pub(crate) const fn cast(&mut self, write_id: WriteId) {
         self.unsynced = Some(write_id);
     }
 
     /// Reports `event` as soon as all votes so far are durable.
-    pub fn report<P: Protocol>(&mut self, event: ProtocolEvent, out: &mut Outbox<P>) {
+    pub(crate) fn report<P: Protocol>(&mut self, event: ProtocolEvent, out: &mut Outbox<P>) {
         let Some(write_id) = self.unsynced else { return out.note(event) };
         self.events.defer(write_id, event);
         out.skip_note();
     }
 
     /// Reports the events that waited for writes up to `write_id`.
-    pub fn on_saved<P: Protocol>(&mut self, write_id: WriteId, out: &mut Outbox<P>) {
+    pub(crate) fn on_saved<P: Protocol>(&mut self, write_id: WriteId, out: &mut Outbox<P>) {
         self.unsynced.take_if(|unsynced| *unsynced <= write_id);
         self.events.emit_durable(write_id, out);
     }
 
     /// Like `on_saved`, for the writes that have survived a crash without being acknowledged.
-    pub fn report_kept<P: Protocol>(&self, write_id: WriteId, out: &mut Outbox<P>) {
+    pub(crate) fn report_kept<P: Protocol>(&self, write_id: WriteId, out: &mut Outbox<P>) {
         self.clone().on_saved(write_id, out);
     }
 }

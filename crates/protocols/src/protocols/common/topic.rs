@@ -82,7 +82,7 @@ impl Topic {
     /// Returns the request whose log entry a record commits. The record cannot inherit its topic
     /// from the message that caused it, because a node may learn of the commit from any later
     /// message, such as a heartbeat.
-    pub fn of_log_entry(record: &Record) -> Option<Topic> {
+    pub(crate) fn of_log_entry(record: &Record) -> Option<Topic> {
         match &record.what {
             EventKind::Noted(ProtocolEvent::Decided { entry, .. }) => Topic::of_key(entry.value),
             _ => None,
@@ -91,7 +91,7 @@ impl Topic {
 
     /// Returns the transaction that a record of two-phase or three-phase commit is about. Votes and
     /// outcomes name it directly, and messages in their fields `client` and `call`.
-    pub fn of_transaction(record: &Record) -> Option<Topic> {
+    pub(crate) fn of_transaction(record: &Record) -> Option<Topic> {
         if let EventKind::Noted(
             ProtocolEvent::TransactionVoted { transaction, .. }
             | ProtocolEvent::TransactionEnded { transaction, .. },
@@ -105,7 +105,7 @@ impl Topic {
     }
 
     /// Returns the node that a failure detector suspects, trusts again or declares dead.
-    pub fn of_suspicion(record: &Record) -> Option<Topic> {
+    pub(crate) fn of_suspicion(record: &Record) -> Option<Topic> {
         use ProtocolEvent::{DeclaredDead, Suspects, Trusts};
         match record.what {
             EventKind::Noted(Suspects(node) | Trusts(node) | DeclaredDead(node)) => {
@@ -117,7 +117,7 @@ impl Topic {
 }
 
 /// Returns a field of the message that a record sends.
-pub fn field(record: &Record, name: &str) -> Option<u64> {
+pub(crate) fn field(record: &Record, name: &str) -> Option<u64> {
     let EventKind::Sent { detail: message, .. } = &record.what else { return None };
     let index = message.kind.fields.iter().position(|field| *field == name)?;
     Some(message.values[index])

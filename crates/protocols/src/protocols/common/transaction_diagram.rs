@@ -27,7 +27,7 @@ const IN_DOUBT: &str = "yes, in doubt";
 const SAVING: &str = "saving vote";
 
 /// What a commit protocol supplies for its diagram.
-pub struct Transactions<'a> {
+pub(crate) struct Transactions<'a> {
     pub coordinator: u16,
     /// The coordinator's undecided transactions.
     pub undecided: Vec<CallId>,
@@ -75,7 +75,7 @@ impl ShownLocks {
 }
 
 impl Transactions<'_> {
-    pub fn diagram(&self, moment: &Moment<'_>) -> Diagram {
+    pub(crate) fn diagram(&self, moment: &Moment<'_>) -> Diagram {
         let transaction =
             self.followed_transaction(moment).or_else(|| self.default_transaction(moment));
         let title = match transaction {

@@ -30,26 +30,26 @@ use super::kv_store::{Command, Store};
 /// Number of transaction outcomes that a node keeps per client. The extra requests that an injected
 /// load surge adds to a client have a separate quota of the same size. The limit exceeds the number
 /// of requests and retries that a client can have pending.
-pub const OUTCOMES_KEPT: u32 = 2_048;
+pub(crate) const OUTCOMES_KEPT: u32 = 2_048;
 /// Number of older commits that a node keeps per client, after they have left the recent outcomes.
 /// Nothing commits while a participant is down, so no outage can use these up.
 const OLD_COMMITS_KEPT: usize = 65_536;
 /// Highest client number whose transactions are accepted. This bounds the per-client state that a
 /// node keeps.
-pub const CLIENTS_MAX: u16 = 1_000;
+pub(crate) const CLIENTS_MAX: u16 = 1_000;
 /// Maximum number of in-doubt transactions at a participant. It votes NO on further ones.
-pub const PREPARED_MAX: usize = 1_024;
+pub(crate) const PREPARED_MAX: usize = 1_024;
 /// Maximum number of active transactions at a coordinator. Further requests are dropped, and their
 /// clients retry.
-pub const ACTIVE_MAX: usize = 4_096;
+pub(crate) const ACTIVE_MAX: usize = 4_096;
 /// Maximum number of reads waiting for locks at a participant. Further reads are dropped.
-pub const READS_MAX: usize = 4_096;
+pub(crate) const READS_MAX: usize = 4_096;
 
 /// The write that a transaction performs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Write {
-    pub key: u64,
-    pub value: u64,
+    pub(crate) key: u64,
+    pub(crate) value: u64,
 }
 
 /// The phase of an in-doubt transaction at a participant.
@@ -142,7 +142,7 @@ impl SeriesOutcomes {
 
 /// The outcomes of each client's most recent transactions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Outcomes {
+pub(crate) struct Outcomes {
     clients: OrdMap<(Address, u32), SeriesOutcomes>,
     /// Total number of transactions that committed or aborted, including those whose outcomes were
     /// evicted.
@@ -152,7 +152,7 @@ pub struct Outcomes {
 
 /// A node's knowledge of a transaction's outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum KnownOutcome {
+pub(crate) enum KnownOutcome {
     Committed,
     Aborted,
     /// The outcome is no longer known: a participant keeps only recent outcomes.
@@ -164,7 +164,7 @@ pub enum KnownOutcome {
 impl Outcomes {
     /// Looks up a transaction's outcome among the recent ones. Any older transaction is
     /// `Forgotten`, though `recall` may still know it.
-    pub fn of(&self, transaction: CallId) -> KnownOutcome {
+    pub(crate) fn of(&self, transaction: CallId) -> KnownOutcome {
         let Some(series) = self.clients.get(&transaction.series()) else {
             return KnownOutcome::Nothing;
         };
@@ -182,7 +182,7 @@ impl Outcomes {
     ///
     /// An old transaction without a commit record is presumed aborted. Either it did abort, or this
     /// node has never seen it and would now refuse to begin it or to vote YES.
-    pub fn recall(&self, transaction: CallId) -> KnownOutcome {
+    pub(crate) fn recall(&self, transaction: CallId) -> KnownOutcome {
         match (self.of(transaction), self.clients.get(&transaction.series())) {
             (KnownOutcome::Forgotten, Some(series)) => {
                 series.archived_outcome(LocalId::of(transaction))
@@ -192,7 +192,7 @@ impl Outcomes {
     }
 
     /// Records a transaction's outcome, unless it already has one.
-    pub fn remember(&mut self, transaction: CallId, is_commit: bool) {
+    pub(crate) fn remember(&mut self, transaction: CallId, is_commit: bool) {
         let series = self.clients.entry(transaction.series()).or_default();
         let id = LocalId::of(transaction);
         let Err(index) = series.position(id) else { return };
@@ -215,7 +215,7 @@ impl Outcomes {
     }
 
     /// Returns the last attempt of a transaction's request whose outcome is among the recent ones.
-    pub fn last_attempt(&self, transaction: CallId) -> Option<CallId> {
+    pub(crate) fn last_attempt(&self, transaction: CallId) -> Option<CallId> {
         let retained = &self.clients.get(&transaction.series())?.retained;
         let last =
             retained.iter().filter(|outcome| outcome.id.serial == transaction.serial).last()?;
@@ -223,17 +223,17 @@ impl Outcomes {
     }
 
     /// Returns whether a transaction's outcome is among the recent ones.
-    pub fn contains(&self, transaction: CallId) -> bool {
+    pub(crate) fn contains(&self, transaction: CallId) -> bool {
         matches!(self.of(transaction), KnownOutcome::Committed | KnownOutcome::Aborted)
     }
 
     /// Formats the commit and abort counts.
-    pub fn in_words(&self) -> String {
+    pub(crate) fn in_words(&self) -> String {
         format!("{} committed, {} aborted", self.committed, self.ended - self.committed)
     }
 
     /// Returns the number of finished transactions, and how many of them committed.
-    pub const fn counts(&self) -> (u64, u64) {
+    pub(crate) const fn counts(&self) -> (u64, u64) {
         (self.ended, self.committed)
     }
 }
@@ -242,11 +242,11 @@ impl Outcomes {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Records {
     /// The committed data.
-    pub store: Store,
+    pub(crate) store: Store,
     /// In-doubt transactions: the participant voted YES and has not learned the outcome.
     pub prepared: OrdMap<CallId, Prepared>,
     /// Outcomes of decided transactions.
-    pub outcomes: Outcomes,
+    pub(crate) outcomes: Outcomes,
 }
 
 /// A durable update to `Records`.
@@ -265,14 +265,14 @@ pub enum Change {
 
 impl Change {
     /// Creates the change that records an abort. It writes nothing, so it needs no deduplication.
-    pub const fn abort(transaction: CallId) -> Change {
+    pub(crate) const fn abort(transaction: CallId) -> Change {
         Change::Settle(transaction, false, false)
     }
 }
 
 impl Records {
     /// Applies a change. If it resolves an in-doubt transaction, returns that transaction's write.
-    pub fn take(&mut self, change: &Change) -> Option<Write> {
+    pub(crate) fn take(&mut self, change: &Change) -> Option<Write> {
         match *change {
             Change::Prepare(transaction, write) => {
                 let prepared = Prepared { write, phase: Phase::Voted };
@@ -302,13 +302,13 @@ impl Records {
     }
 
     /// Lists the committed value of `key`, and those that transactions in doubt would write.
-    pub fn values_of(&self, key: u64) -> impl Iterator<Item = u64> {
+    pub(crate) fn values_of(&self, key: u64) -> impl Iterator<Item = u64> {
         let in_doubt = self.prepared.values().filter(move |prepared| prepared.write.key == key);
         self.store.read(key).into_iter().chain(in_doubt.map(|prepared| prepared.write.value))
     }
 
     /// Returns the first invariant that a participant's records and locks violate.
-    pub fn broken_invariant(&self, locks: &Locks) -> Option<&'static str> {
+    pub(crate) fn broken_invariant(&self, locks: &Locks) -> Option<&'static str> {
         if locks.held.len() != self.prepared.len() {
             return Some("there is one lock for each transaction in doubt");
         }
@@ -329,7 +329,7 @@ impl Records {
     }
 
     /// Returns this participant's short status for the UI, with `coordinator` shown as its leader.
-    pub fn in_brief(&self, coordinator: Address) -> NodeStatus {
+    pub(crate) fn in_brief(&self, coordinator: Address) -> NodeStatus {
         let (ended, commits) = self.outcomes.counts();
         NodeStatus {
             role: Role::Participant,
@@ -341,7 +341,7 @@ impl Records {
     }
 
     /// Returns the (label, value) rows that the UI's node inspector shows for a participant.
-    pub fn rows(&self, locks: &Locks) -> Vec<(&'static str, String)> {
+    pub(crate) fn rows(&self, locks: &Locks) -> Vec<(&'static str, String)> {
         let in_doubt = self.prepared.len();
         let awaited = match in_doubt {
             0 => "the next transaction".to_owned(),
@@ -359,7 +359,7 @@ impl Records {
 
     /// Flips a bit in a committed value or an in-doubt write, as chosen by the random number `bit`.
     /// Returns `false` if there is neither.
-    pub fn flip(&mut self, bit: u64) -> bool {
+    pub(crate) fn flip(&mut self, bit: u64) -> bool {
         let in_doubt = self.prepared.len() as u64;
         // The lowest bit of the random number chooses between the store and an in-doubt write. The
         // higher bits choose the value and the bit to flip.
@@ -375,7 +375,7 @@ impl Records {
 
     /// Returns the log rows that the UI shows for a participant: one for each of its last `rows`
     /// in-doubt transactions, which it voted YES on but does not know the outcome of.
-    pub fn log_rows(&self, rows: usize) -> Vec<LogRow> {
+    pub(crate) fn log_rows(&self, rows: usize) -> Vec<LogRow> {
         let skipped = self.prepared.len().saturating_sub(rows);
         let in_doubt = (1..).zip(&self.prepared).skip(skipped);
         in_doubt
@@ -395,18 +395,18 @@ fn log_row(slot: u64, transaction: CallId, prepared: &Prepared) -> LogRow {
 }
 
 /// Offset that a Byzantine node adds to a written value to forge it.
-pub const FALSE_VALUE: u64 = 900_000_000;
+pub(crate) const FALSE_VALUE: u64 = 900_000_000;
 /// Number of low bits of a written value that a bit-flip fault can hit. Limited so that the
 /// corrupted value is still plausible.
 const FLIPPABLE_BITS: u64 = 24;
 
 /// Flips one of the low bits of a value.
-pub const fn flip_value(value: u64, bit: u64) -> u64 {
+pub(crate) const fn flip_value(value: u64, bit: u64) -> u64 {
     value ^ (1 << (bit % FLIPPABLE_BITS))
 }
 
 /// Formats a transaction ID: `c1#7`, or with the attempt number for retries, `c1#7.2`.
-pub fn name(transaction: CallId) -> String {
+pub(crate) fn name(transaction: CallId) -> String {
     match transaction.attempt {
         0 | 1 => transaction.to_string(),
         attempt => format!("{transaction}.{attempt}"),
@@ -416,7 +416,7 @@ pub fn name(transaction: CallId) -> String {
 /// Locked keys and the reads waiting for them. This state is volatile: after a crash, locks are
 /// rebuilt from the in-doubt transactions on disk, and clients retry their reads.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Locks {
+pub(crate) struct Locks {
     held: OrdMap<u64, CallId>,
     /// The blocked reads, oldest first, each with its key.
     waiting: VecDeque<(CallId, u64)>,
@@ -424,27 +424,27 @@ pub struct Locks {
 
 impl Locks {
     /// Rebuilds the locks from the in-doubt transactions.
-    pub fn of(records: &Records) -> Locks {
+    pub(crate) fn of(records: &Records) -> Locks {
         let held = records.prepared.iter().map(|(id, prepared)| (prepared.write.key, *id));
         Locks { held: held.collect(), waiting: VecDeque::new() }
     }
 
     /// Returns the transaction that holds the lock on `key`.
-    pub fn holder(&self, key: u64) -> Option<CallId> {
+    pub(crate) fn holder(&self, key: u64) -> Option<CallId> {
         self.held.get(&key).copied()
     }
 
     /// Returns the number of locked keys and the number of waiting reads.
-    pub fn counts(&self) -> (usize, usize) {
+    pub(crate) fn counts(&self) -> (usize, usize) {
         (self.held.len(), self.waiting.len())
     }
 
-    pub fn lock(&mut self, key: u64, transaction: CallId) {
+    pub(crate) fn lock(&mut self, key: u64, transaction: CallId) {
         self.held.insert(key, transaction);
     }
 
     /// Unlocks a key and responds to the reads waiting for it.
-    pub fn unlock<P: Protocol>(&mut self, key: u64, store: &Store, out: &mut Outbox<P>) {
+    pub(crate) fn unlock<P: Protocol>(&mut self, key: u64, store: &Store, out: &mut Outbox<P>) {
         self.held.remove(&key);
         for (call, awaited_key) in &self.waiting {
             if *awaited_key == key {
@@ -455,7 +455,7 @@ impl Locks {
     }
 
     /// Responds to a read, or queues it if an in-doubt transaction has locked the key.
-    pub fn read<P: Protocol>(
+    pub(crate) fn read<P: Protocol>(
         &mut self,
         call: CallId,
         key: u64,
@@ -473,7 +473,7 @@ impl Locks {
 
 /// Returns whether nodes will process this transaction: it must come from a client numbered
 /// `CLIENTS_MAX` or lower, or be a monitor's synthetic write.
-pub fn is_served(transaction: CallId) -> bool {
+pub(crate) fn is_served(transaction: CallId) -> bool {
     match transaction.client {
         Address::Client(number) => number <= CLIENTS_MAX,
         Address::Monitor(_) => true,
@@ -483,7 +483,7 @@ pub fn is_served(transaction: CallId) -> bool {
 
 /// Returns the 0-based index of the participant to which the coordinator forwards a read, chosen
 /// round robin among `count`.
-pub fn turn(call: CallId, count: u16) -> usize {
+pub(crate) fn turn(call: CallId, count: u16) -> usize {
     // The client's number is the upper half of the key. Adding it staggers the clients.
     let client = call.key() >> 32;
     ((client + u64::from(call.serial)) % u64::from(count.max(1))) as usize

@@ -3,7 +3,7 @@
 use smallvec::SmallVec;
 
 /// Returns the smallest count that exceeds half of `nodes`.
-pub const fn majority(nodes: u16) -> u16 {
+pub(crate) const fn majority(nodes: u16) -> u16 {
     nodes / 2 + 1
 }
 
@@ -16,7 +16,7 @@ pub struct Voters {
 }
 
 impl Voters {
-    pub fn insert(&mut self, voter: u16) {
+    pub(crate) fn insert(&mut self, voter: u16) {
         let index = usize::from(voter) / 64;
         let mask = 1 << (voter % 64);
         if self.bits.len() <= index {
@@ -28,18 +28,18 @@ impl Voters {
         }
     }
 
-    pub fn contains(&self, voter: u16) -> bool {
+    pub(crate) fn contains(&self, voter: u16) -> bool {
         let index = usize::from(voter) / 64;
         let mask = 1 << (voter % 64);
         self.bits.get(index).is_some_and(|word| word & mask != 0)
     }
 
     /// Returns the number of distinct voters.
-    pub fn count(&self) -> u16 {
+    pub(crate) fn count(&self) -> u16 {
         self.count
     }
 
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.bits.clear();
         self.count = 0;
     }

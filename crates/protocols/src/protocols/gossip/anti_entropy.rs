@@ -31,12 +31,12 @@ struct Differences {
 
 impl Step<'_> {
     /// Schedules the next anti-entropy exchange.
-    pub fn arm_exchange(&mut self) {
+    pub(crate) fn arm_exchange(&mut self) {
         self.arm_periodic(Timer::Exchange, self.gossip.spec.exchange_period);
     }
 
     /// Handles the anti-entropy timer: expires tombstones and sends a digest to a random peer.
-    pub fn on_exchange_timer(&mut self) {
+    pub(crate) fn on_exchange_timer(&mut self) {
         self.arm_exchange();
         self.expire_death_certificates();
         if self.gossip.spec.anti_entropy
@@ -76,7 +76,7 @@ impl Step<'_> {
 
     /// Handles a peer's digest of `keys`. Sends the updates that the peer lacks, if it pulls, and
     /// requests those missing locally, if it pushes.
-    pub fn on_digest(
+    pub(crate) fn on_digest(
         &mut self,
         from: Address,
         keys: &RangeInclusive<u64>,
@@ -162,7 +162,7 @@ impl Step<'_> {
     }
 
     /// Handles `Updates`: merges the received updates and sends the requested ones.
-    pub fn on_updates(&mut self, from: Address, updates: &[Update], wants: &[u64]) {
+    pub(crate) fn on_updates(&mut self, from: Address, updates: &[Update], wants: &[u64]) {
         let requested = self.updates_of(wants.iter().take(UPDATES_MAX).copied());
         let mut is_newer = false;
         for update in updates {

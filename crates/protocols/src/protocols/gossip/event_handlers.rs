@@ -42,12 +42,16 @@ pub(super) enum MergeResult {
 }
 
 impl<'a> Step<'a> {
-    pub fn new(gossip: &'a Gossip, state: &'a mut State, out: &'a mut Outbox<Gossip>) -> Step<'a> {
+    pub(crate) fn new(
+        gossip: &'a Gossip,
+        state: &'a mut State,
+        out: &'a mut Outbox<Gossip>,
+    ) -> Step<'a> {
         Step { gossip, state, out, stale_sender: None, superseded: Vec::new() }
     }
 
     /// Handles one event.
-    pub fn handle(mut self, event: Event<Gossip>) {
+    pub(crate) fn handle(mut self, event: Event<Gossip>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Rumour) => self.on_rumour_timer(),
@@ -125,7 +129,7 @@ impl<'a> Step<'a> {
     }
 
     /// Merges an update from a peer, storing it if it is newer and valid.
-    pub fn merge(&mut self, from: Address, update: &Update) -> MergeResult {
+    pub(crate) fn merge(&mut self, from: Address, update: &Update) -> MergeResult {
         // If the stored value is at least as new, keep it.
         if let Some(item) = self.state.items.get(&update.key)
             && item.claim >= update.claim
@@ -171,7 +175,7 @@ impl<'a> Step<'a> {
     ///
     /// Returns `false` while this node is still spreading the delete as a rumour, because peers are
     /// then expected to have older values. Also returns `false` if rumours are disabled.
-    pub fn blocks_resurrection(&self, item: &Item, key: u64, version: Version) -> bool {
+    pub(crate) fn blocks_resurrection(&self, item: &Item, key: u64, version: Version) -> bool {
         item.claim.is_certificate()
             && version < item.claim.version
             && self.gossip.spec.rumours
@@ -209,7 +213,7 @@ impl<'a> Step<'a> {
     }
 
     /// Removes expired death certificates, oldest first (Demers et al., §2).
-    pub fn expire_death_certificates(&mut self) {
+    pub(crate) fn expire_death_certificates(&mut self) {
         let now = self.out.now().0;
         let retention = self.gossip.spec.tombstone_ttl.0;
         while let Some(((version, key), ())) = self.state.certificates.get_min().copied() {
@@ -256,7 +260,7 @@ impl<'a> Step<'a> {
     /// If the node has just stopped spreading its last rumour, records in the trace that its role
     /// is now `Listener`. `count_before` is the number of rumours that it was spreading before the
     /// change.
-    pub fn report_if_done_spreading(&mut self, count_before: usize) {
+    pub(crate) fn report_if_done_spreading(&mut self, count_before: usize) {
         if count_before > 0 && self.state.hot.is_empty() {
             self.out.note(ProtocolEvent::Role { role: Role::Listener, epoch: 0 });
         }
@@ -265,7 +269,7 @@ impl<'a> Step<'a> {
     /// Returns whether the time at which this node received an update falls in the current gossip
     /// round. Such an update still counts as new to this node. Always `false` unless the
     /// `synchronous` setting is on.
-    pub fn arrived_this_round(&self, received_at: Instant) -> bool {
+    pub(crate) fn arrived_this_round(&self, received_at: Instant) -> bool {
         let spec = &self.gossip.spec;
         let round_length = if spec.rumours { spec.period.0 } else { spec.exchange_period.0 };
         spec.synchronous && received_at.0 / round_length == self.round_clock().0 / round_length
@@ -273,7 +277,7 @@ impl<'a> Step<'a> {
 
     /// Returns whether this node keeps an item from its peers until the next round. It never does
     /// so with its own writes, because a key that is written in every round would not spread.
-    pub fn withholds(&self, item: &Item) -> bool {
+    pub(crate) fn withholds(&self, item: &Item) -> bool {
         let is_local_write = item.claim.version.writer == self.state.me;
         !is_local_write && self.arrived_this_round(item.learnt)
     }
@@ -289,13 +293,13 @@ impl<'a> Step<'a> {
     }
 
     /// Returns the updates for `keys`, up to the limit for one message.
-    pub fn updates_of(&self, keys: impl Iterator<Item = u64>) -> Batch {
+    pub(crate) fn updates_of(&self, keys: impl Iterator<Item = u64>) -> Batch {
         let items = keys.filter_map(|key| self.state.items.get(&key).map(|item| item.update(key)));
         items.take(UPDATES_MAX).collect()
     }
 
     /// Picks a peer uniformly at random, or returns `None` if there are no other nodes.
-    pub fn random_peer(&mut self) -> Option<Address> {
+    pub(crate) fn random_peer(&mut self) -> Option<Address> {
         if self.gossip.nodes <= 1 {
             return None;
         }
@@ -310,7 +314,7 @@ impl<'a> Step<'a> {
     ///
     /// With a period of 100 ms and an offset of 30 ms, the timer fires at 30 ms, 130 ms, 230 ms and
     /// so on.
-    pub fn arm_periodic(&mut self, timer: Timer, period: Span) {
+    pub(crate) fn arm_periodic(&mut self, timer: Timer, period: Span) {
         // The subtraction wraps if the clock is still below the offset. Adding a period undoes
         // that.
         let shifted_now = self.round_clock().0.wrapping_sub(self.state.phase % period.0);

@@ -14,7 +14,7 @@ use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{Facts, Notice, Sign};
 use crate::protocols::message_facts::{MessageFacts, Purpose, Tally};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Listener, Role::Spreader],
     diagram: super::diagram::diagram,
     notices,

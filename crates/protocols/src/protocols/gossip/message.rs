@@ -19,9 +19,9 @@ use crate::protocols::message_facts::Label;
 pub struct Version {
     /// The write's timestamp: the accepting node's clock in microseconds, raised if needed to
     /// exceed the key's previous timestamp.
-    pub stamp: u64,
+    pub(crate) stamp: u64,
     /// The node that accepted the write.
-    pub writer: u16,
+    pub(crate) writer: u16,
 }
 
 impl fmt::Display for Version {
@@ -31,12 +31,12 @@ impl fmt::Display for Version {
 }
 
 /// A client's signature over the request that caused an update.
-pub type ClientSignature = Signed<(CallId, Op)>;
+pub(crate) type ClientSignature = Signed<(CallId, Op)>;
 
 /// A versioned value, ordered for conflict resolution. If versions are equal, the larger value
 /// wins, so that replicas converge even after a bit flip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Claim {
+pub(crate) struct Claim {
     pub version: Version,
     /// The value. `DELETED` marks a death certificate (tombstone).
     pub value: u64,
@@ -44,7 +44,7 @@ pub struct Claim {
 
 impl Claim {
     /// Returns whether this is a death certificate (tombstone).
-    pub const fn is_certificate(self) -> bool {
+    pub(crate) const fn is_certificate(self) -> bool {
         self.value == DELETED
     }
 }
@@ -52,11 +52,11 @@ impl Claim {
 /// An update to one key, as sent between nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Update {
-    pub key: u64,
+    pub(crate) key: u64,
     /// The versioned value.
-    pub claim: Claim,
+    pub(crate) claim: Claim,
     /// The client's signature, if update signatures are enabled.
-    pub signature: Option<ClientSignature>,
+    pub(crate) signature: Option<ClientSignature>,
 }
 
 impl Update {}
@@ -80,11 +80,11 @@ impl Update {
 /// One entry in an anti-entropy digest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DigestEntry {
-    pub key: u64,
+    pub(crate) key: u64,
     /// The version that the sender stores.
-    pub version: Version,
+    pub(crate) version: Version,
     /// A checksum of the value, which detects different values with the same version.
-    pub checksum: u32,
+    pub(crate) checksum: u32,
 }
 
 impl DigestEntry {}
@@ -93,11 +93,11 @@ impl DigestEntry {}
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RumourFeedback {
     /// The key that the rumour updates.
-    pub key: u64,
+    pub(crate) key: u64,
     /// The version of the update that the rumour carried.
-    pub version: Version,
+    pub(crate) version: Version,
     /// Whether the node that received the rumour already knew it.
-    pub already_known: bool,
+    pub(crate) already_known: bool,
 }
 
 /// The updates in one message, usually just one.
@@ -142,27 +142,27 @@ pub enum Message {
 }
 
 /// Trace and display metadata for `Message::Rumours`.
-pub static RUMOURS: MessageKind = MessageKind {
+pub(crate) static RUMOURS: MessageKind = MessageKind {
     name: "Rumours",
     glyph: '◆',
     nature: MessageClass::Request,
     fields: &["updates", "key", "stamp"],
 };
 /// Trace and display metadata for `Message::Ask`.
-pub static ASK: MessageKind =
+pub(crate) static ASK: MessageKind =
     MessageKind { name: "Ask", glyph: '?', nature: MessageClass::Probe, fields: &[] };
 /// Trace and display metadata for `Message::Feedback`.
-pub static FEEDBACK: MessageKind = MessageKind {
+pub(crate) static FEEDBACK: MessageKind = MessageKind {
     name: "Feedback",
     glyph: '◇',
     nature: MessageClass::Reply,
     fields: &["rumours", "knew"],
 };
 /// Trace and display metadata for `Message::Compare`.
-pub static COMPARE: MessageKind =
+pub(crate) static COMPARE: MessageKind =
     MessageKind { name: "Compare", glyph: '≡', nature: MessageClass::Probe, fields: &["keys"] };
 /// Trace and display metadata for `Message::Updates`.
-pub static UPDATES: MessageKind = MessageKind {
+pub(crate) static UPDATES: MessageKind = MessageKind {
     name: "Updates",
     glyph: '▬',
     nature: MessageClass::Reply,
@@ -172,7 +172,7 @@ pub static UPDATES: MessageKind = MessageKind {
 impl Message {
     /// Returns the message's summary for the trace.
     /// Its four numbers are the values of the kind's `fields`, padded with zeros.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         match self {
             Message::Rumours { updates, .. } => {
                 let first = updates.first();
@@ -196,7 +196,7 @@ impl Message {
 }
 
 /// Returns the long and short display labels of a message, or `None` to use the name of its kind.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Compare" => ("digest", "digest"),
         "Updates" => ("anti-entropy", "anti-ent."),

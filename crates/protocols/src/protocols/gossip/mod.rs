@@ -100,14 +100,14 @@ use faultlab_sim::{
 use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 
 /// Maximum number of updates in one message.
-pub const UPDATES_MAX: usize = 64;
+pub(crate) const UPDATES_MAX: usize = 64;
 /// Maximum number of keys in one digest. A larger store is compared one key range at a time.
 pub const LINES_MAX: usize = 128;
 /// Maximum number of rumours that a node actively spreads at once. Further updates spread only by
 /// anti-entropy.
-pub const HOT_MAX: usize = 256;
+pub(crate) const HOT_MAX: usize = 256;
 /// Maximum retention time for a death certificate: one hour, the length of the longest run.
-pub const CERTIFICATE_MAX: Span = Span::secs(3_600);
+pub(crate) const CERTIFICATE_MAX: Span = Span::secs(3_600);
 
 /// The direction in which updates are exchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -123,17 +123,17 @@ pub enum ExchangeDirection {
 
 impl ExchangeDirection {
     /// Returns whether the initiator sends updates.
-    pub const fn pushes(self) -> bool {
+    pub(crate) const fn pushes(self) -> bool {
         matches!(self, ExchangeDirection::Push | ExchangeDirection::PushPull)
     }
 
     /// Returns whether the initiator requests updates.
-    pub const fn pulls(self) -> bool {
+    pub(crate) const fn pulls(self) -> bool {
         matches!(self, ExchangeDirection::Pull | ExchangeDirection::PushPull)
     }
 
     /// Returns the direction's display name, such as `push-pull`.
-    pub const fn word(self) -> &'static str {
+    pub(crate) const fn word(self) -> &'static str {
         match self {
             ExchangeDirection::Push => "push",
             ExchangeDirection::Pull => "pull",
@@ -212,7 +212,7 @@ impl GossipSpec {
     ///
     /// # Errors
     /// Fails if a setting is out of range.
-    pub fn check(&self) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self) -> Result<(), InvalidSetting> {
         super::check_range("k", u64::from(self.k), 1..=100)?;
         super::check_timer("period", self.period)?;
         super::check_timer("exchange_period", self.exchange_period)?;

@@ -21,7 +21,7 @@ use super::state::ActiveRumour;
 impl Step<'_> {
     /// Arms the rumour timer if the node has rumours to spread or is configured to pull them from
     /// peers.
-    pub fn arm_rumour(&mut self) {
+    pub(crate) fn arm_rumour(&mut self) {
         let spec = &self.gossip.spec;
         // A node keeps its rumours if the user turns the `rumours` setting off. Keep the timer
         // running then, so that sending resumes once the setting is on again.
@@ -35,7 +35,7 @@ impl Step<'_> {
 
     /// Handles the rumour timer: drops rumours that peers already know, then sends rumours to a
     /// random peer or requests them from it.
-    pub fn on_rumour_timer(&mut self) {
+    pub(crate) fn on_rumour_timer(&mut self) {
         self.state.armed = false;
         self.lose_interest();
 
@@ -121,7 +121,7 @@ impl Step<'_> {
 
     /// Handles received rumours: merges them and sends feedback. If the sender pulls, also replies
     /// with the rumours that this node was already spreading.
-    pub fn on_rumours(&mut self, from: Address, updates: &[Update], sender_pulls: bool) {
+    pub(crate) fn on_rumours(&mut self, from: Address, updates: &[Update], sender_pulls: bool) {
         // Select the reply before merging, so that it does not return the sender's own rumours as
         // news.
         let reply = if sender_pulls { self.prepare_pull_reply() } else { Batch::new() };
@@ -151,7 +151,7 @@ impl Step<'_> {
     }
 
     /// Replies to a peer's request for rumours with the ones that this node is spreading.
-    pub fn on_pull(&mut self, from: Address) {
+    pub(crate) fn on_pull(&mut self, from: Address) {
         let reply = self.prepare_pull_reply();
         self.out.react(Reaction::Sends(reply.len()));
         self.send_pull_reply(from, reply);
@@ -173,7 +173,7 @@ impl Step<'_> {
     }
 
     /// Handles feedback on rumours that this node sent.
-    pub fn on_feedback(&mut self, feedback: &[RumourFeedback]) {
+    pub(crate) fn on_feedback(&mut self, feedback: &[RumourFeedback]) {
         let was_known = feedback.iter().all(|entry| entry.already_known);
         self.out.react(Reaction::NotesFeedback { was_known });
 

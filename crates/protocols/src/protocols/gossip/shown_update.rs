@@ -31,11 +31,11 @@ impl ShownUpdate {
     }
 
     /// Returns whether there is an update to show, and it is not a forgery.
-    pub const fn is_genuine(self) -> bool {
+    pub(crate) const fn is_genuine(self) -> bool {
         self.key.is_some() && !self.is_forgery
     }
 
-    pub const fn noun(self) -> &'static str {
+    pub(crate) const fn noun(self) -> &'static str {
         if self.is_forgery { "forged update" } else { "update" }
     }
 }

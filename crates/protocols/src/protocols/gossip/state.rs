@@ -14,16 +14,16 @@ use super::message::{Claim, ClientSignature, DigestEntry, Update, Version};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Item {
     /// The stored value and its version.
-    pub claim: Claim,
+    pub(crate) claim: Claim,
     /// The client's signature.
-    pub signature: Option<ClientSignature>,
+    pub(crate) signature: Option<ClientSignature>,
     /// Local time at which this node received the item.
     pub learnt: Instant,
 }
 
 impl Item {
     /// Converts the item to an update for sending.
-    pub const fn update(&self, key: u64) -> Update {
+    pub(crate) const fn update(&self, key: u64) -> Update {
         Update { key, claim: self.claim, signature: self.signature }
     }
 
@@ -33,7 +33,7 @@ impl Item {
     }
 
     /// Converts the item to the form in which it is reported to the correctness checks (oracles).
-    pub fn stored_version(&self, key: u64) -> StoredVersion {
+    pub(crate) fn stored_version(&self, key: u64) -> StoredVersion {
         self.update(key).stored_version()
     }
 }
@@ -43,19 +43,19 @@ impl Item {
 pub struct ActiveRumour {
     /// The key whose update is being spread. The rumour carries whatever the node currently stores
     /// for this key.
-    pub key: u64,
+    pub(crate) key: u64,
     /// Number of times that the rumour was sent redundantly. The node stops spreading it when this
     /// reaches the configured `k`.
-    pub redundant_sends: u16,
+    pub(crate) redundant_sends: u16,
     /// Whether the rumour was new to any recipient in the current period.
-    pub useful: bool,
+    pub(crate) useful: bool,
     /// Whether any recipient in the current period already knew the rumour.
-    pub useless: bool,
+    pub(crate) useless: bool,
 }
 
 impl ActiveRumour {
     /// Creates a rumour that has not been sent yet.
-    pub const fn new(key: u64) -> ActiveRumour {
+    pub(crate) const fn new(key: u64) -> ActiveRumour {
         ActiveRumour { key, redundant_sends: 0, useful: false, useless: false }
     }
 }
@@ -63,7 +63,7 @@ impl ActiveRumour {
 /// Durable state, which survives a crash.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
-    pub items: OrdMap<u64, Item>,
+    pub(crate) items: OrdMap<u64, Item>,
 }
 
 /// An update to the durable state.
@@ -77,7 +77,7 @@ pub enum Delta {
 
 impl Delta {
     /// Applies the update to `stable`.
-    pub fn persist(&self, stable: &mut Stable) {
+    pub(crate) fn persist(&self, stable: &mut Stable) {
         match self {
             Delta::Put(key, item) => stable.items.insert(*key, *item),
             Delta::Drop(key) => stable.items.remove(key),
@@ -89,33 +89,33 @@ impl Delta {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// This node's number.
-    pub me: u16,
+    pub(crate) me: u16,
     /// Offset of this node's periodic timers, in microseconds, so that nodes do not all gossip at
     /// the same moment. It is zero in synchronous mode.
-    pub phase: u64,
+    pub(crate) phase: u64,
 
     // `items` and `certificates` hold the data that survives a crash, because it is also on disk.
     /// The stored value and version of each key.
     pub items: OrdMap<u64, Item>,
     /// Index of the death certificates in `items`, as (version, key), oldest first.
-    pub certificates: OrdMap<(Version, u64), ()>,
+    pub(crate) certificates: OrdMap<(Version, u64), ()>,
 
     // The remaining fields are kept only in memory.
     /// The highest version that this node has seen.
-    pub newest: Version,
+    pub(crate) newest: Version,
     /// The updates that the node is still spreading, oldest first.
     pub hot: Vec<ActiveRumour>,
     /// Whether the rumour timer is armed.
-    pub armed: bool,
+    pub(crate) armed: bool,
     /// The first key of the next anti-entropy digest.
-    pub cursor: u64,
+    pub(crate) cursor: u64,
     /// Total number of rumours that this node has sent.
     pub rumours_sent: u64,
 }
 
 impl State {
     /// Creates the state from the disk's contents.
-    pub fn new(me: u16, phase: u64, disk: Stable) -> State {
+    pub(crate) fn new(me: u16, phase: u64, disk: Stable) -> State {
         let tombstones = disk.items.iter().filter(|(_, item)| item.claim.is_certificate());
         let certificates = tombstones.map(|(key, item)| ((item.claim.version, *key), ()));
         let newest = disk.items.values().map(|item| item.claim.version).max();
@@ -133,12 +133,12 @@ impl State {
     }
 
     /// Returns the value of a key, or `None` if it is absent or deleted.
-    pub fn read(&self, key: u64) -> Option<u64> {
+    pub(crate) fn read(&self, key: u64) -> Option<u64> {
         let item = self.items.get(&key).filter(|item| !item.claim.is_certificate());
         item.map(|item| item.claim.value)
     }
 
-    pub const fn address(&self) -> Address {
+    pub(crate) const fn address(&self) -> Address {
         Address::Node(self.me)
     }
 

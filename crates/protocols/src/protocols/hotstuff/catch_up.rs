@@ -18,7 +18,7 @@ use crate::protocols::common::blocks_and_mempool::Block;
 
 /// Target number of decided blocks per catch-up message. A message must end with a block that has a
 /// commit certificate, so it may run past this number to reach one.
-pub const CATCH_UP_BLOCKS_MAX: u64 = 32;
+pub(crate) const CATCH_UP_BLOCKS_MAX: u64 = 32;
 
 impl Step<'_> {
     /// Sends replica `to` the decided blocks from height `first` onwards, and the certificate that

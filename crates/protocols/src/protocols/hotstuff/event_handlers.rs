@@ -33,7 +33,7 @@ pub(super) struct Step<'a> {
 impl Step<'_> {
     /// Dispatches one event to its handler, then proposes a block if possible and updates the view
     /// timer.
-    pub fn handle(mut self, event: Event<HotStuff>) {
+    pub(crate) fn handle(mut self, event: Event<HotStuff>) {
         match event {
             Event::Deliver { from, msg } => {
                 let Some(node) = from.node().filter(|node| *node <= self.hotstuff.nodes) else {
@@ -51,17 +51,17 @@ impl Step<'_> {
     }
 
     /// Returns the quorum size: `n - f`, more than two thirds.
-    pub fn quorum(&self) -> u16 {
+    pub(crate) fn quorum(&self) -> u16 {
         quorum(self.hotstuff.nodes)
     }
 
     /// Returns `f + 1`, the smallest number of replicas that must include an honest one.
-    pub fn weak_quorum(&self) -> u16 {
+    pub(crate) fn weak_quorum(&self) -> u16 {
         faults_tolerated(self.hotstuff.nodes) + 1
     }
 
     /// Returns whether this replica leads its current view.
-    pub fn is_leader(&self) -> bool {
+    pub(crate) fn is_leader(&self) -> bool {
         self.hotstuff.leader(self.state.view) == self.state.me
     }
 
@@ -110,12 +110,12 @@ impl Step<'_> {
         }
     }
 
-    pub fn send(&mut self, to: u16, msg: Message) {
+    pub(crate) fn send(&mut self, to: u16, msg: Message) {
         self.out.send(Address::Node(to), msg);
     }
 
     /// Sends `msg` to every other replica.
-    pub fn broadcast(&mut self, msg: &Message) {
+    pub(crate) fn broadcast(&mut self, msg: &Message) {
         for node in (1..=self.hotstuff.nodes).filter(|node| *node != self.state.me) {
             self.out.send(Address::Node(node), msg.clone());
         }
@@ -126,21 +126,21 @@ impl Step<'_> {
     ///
     /// Any block that this replica voted for may have a certificate that it has not seen. A later
     /// leader must then extend that block, and only its voters are sure to have its ancestors.
-    pub fn save(&mut self) {
+    pub(crate) fn save(&mut self) {
         let blocks = self.state.tree.values().cloned().collect();
         let write_id = self.out.save(Delta::Promise(self.state.voting_state.clone(), blocks));
         self.state.own_vote.cast(write_id);
     }
 
     /// Records in the trace whether this replica is the leader of its current view.
-    pub fn report_role(&mut self) {
+    pub(crate) fn report_role(&mut self) {
         let role = if self.is_leader() { Role::Proposer } else { Role::Validator };
         self.out.note(ProtocolEvent::Role { role, epoch: self.state.view });
     }
 
     /// Stores an undecided block. If `UNDECIDED_BLOCKS_MAX` blocks are already stored, first evicts
     /// one.
-    pub fn store_block(&mut self, block: &Arc<Block>) {
+    pub(crate) fn store_block(&mut self, block: &Arc<Block>) {
         if block.height() <= self.state.height() {
             return;
         }
@@ -170,7 +170,7 @@ impl Step<'_> {
     /// Returns the ancestors of the certificate's block that must be sent along with it, oldest
     /// first. A peer can fetch only blocks that a commit certificate proves. That leaves the
     /// undecided ancestors, and any decided blocks after the last such certificate in the chain.
-    pub fn undecided_ancestors(&self, certificate: Option<&Arc<Certificate>>) -> Branch {
+    pub(crate) fn undecided_ancestors(&self, certificate: Option<&Arc<Certificate>>) -> Branch {
         let chain = &self.state.chain;
         let unproven = (self.state.proven_height()..chain.len()).map(|index| &chain[index].block);
 
@@ -182,7 +182,7 @@ impl Step<'_> {
 
     /// Executes the block of a commit certificate and its undecided ancestors. If an ancestor is
     /// missing, postpones the decision in `state.waiting` and asks replica `from` for blocks.
-    pub fn decide(&mut self, from: u16, certificate: &Arc<Certificate>) {
+    pub(crate) fn decide(&mut self, from: u16, certificate: &Arc<Certificate>) {
         if certificate.block.height() <= self.state.height() {
             return;
         }
@@ -204,7 +204,7 @@ impl Step<'_> {
 
     /// Discards the stored blocks, and any postponed decision, for heights that have since been
     /// decided.
-    pub fn prune_decided(&mut self) {
+    pub(crate) fn prune_decided(&mut self) {
         let height = self.state.height();
         self.state.tree.retain(|_, block| block.height() > height);
         if self.state.waiting.as_ref().is_some_and(|postponed| postponed.block.height() <= height) {
@@ -213,7 +213,7 @@ impl Step<'_> {
     }
 
     /// Executes a block and responds to its clients, which wait for `f + 1` matching responses.
-    pub fn execute(&mut self, decided: DecidedBlock) {
+    pub(crate) fn execute(&mut self, decided: DecidedBlock) {
         self.out.save(Delta::Decided(decided.clone()));
         let block = &decided.block;
         block.execute(&mut self.state.store, |call, applied| {

@@ -28,7 +28,7 @@ pub enum Phase {
 
 impl Phase {
     /// Returns the phase's name as the `HotStuff` paper spells it, such as "pre-commit".
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Phase::Prepare => "prepare",
             Phase::PreCommit => "pre-commit",
@@ -40,11 +40,11 @@ impl Phase {
 /// A vote, which is sent only to the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Vote {
-    pub phase: Phase,
+    pub(crate) phase: Phase,
     /// The view, starting at 1.
-    pub view: u64,
+    pub(crate) view: u64,
     /// Hash of the block voted for.
-    pub block: BlockId,
+    pub(crate) block: BlockId,
 }
 
 /// A quorum certificate (QC): the votes of `n - f` replicas for one block in one phase of one view.
@@ -55,17 +55,17 @@ pub struct Vote {
 /// on demand.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Certificate {
-    pub phase: Phase,
+    pub(crate) phase: Phase,
     pub view: u64,
     pub block: Arc<Block>,
     /// The votes, sorted by signer, with no duplicates.
-    pub votes: Arc<[Signed<Vote>]>,
+    pub(crate) votes: Arc<[Signed<Vote>]>,
 }
 
 impl Certificate {
     /// Returns whether the certificate contains matching votes from at least `quorum` distinct
     /// replicas.
-    pub fn is_proven(&self, nodes: u16, quorum: u16) -> bool {
+    pub(crate) fn is_proven(&self, nodes: u16, quorum: u16) -> bool {
         let expected = Vote { phase: self.phase, view: self.view, block: self.block.id() };
         is_signed_by_quorum(&self.votes, nodes, quorum)
             && self.votes.iter().all(|vote| *vote.value() == expected)
@@ -76,7 +76,7 @@ impl Certificate {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TimeoutVote {
     /// The view that timed out, which the sender wants to leave.
-    pub view: u64,
+    pub(crate) view: u64,
 }
 
 /// The proof that let a replica enter its view. Other replicas can use it to enter the same view.
@@ -92,7 +92,7 @@ pub enum Entry {
 
 impl Entry {
     /// Returns the view that this proof allows a replica to enter, or `None` if it is invalid.
-    pub fn view(&self, nodes: u16, quorum: u16) -> Option<u64> {
+    pub(crate) fn view(&self, nodes: u16, quorum: u16) -> Option<u64> {
         match self {
             Entry::Certified(certificate) => {
                 let view = match certificate.phase {
@@ -121,7 +121,7 @@ fn is_signed_by_quorum<T>(votes: &[Signed<T>], nodes: u16, quorum: u16) -> bool 
 }
 
 /// Returns whether `address` is one of the cluster's replicas.
-pub fn is_replica(address: Address, nodes: u16) -> bool {
+pub(crate) fn is_replica(address: Address, nodes: u16) -> bool {
     address.node().is_some_and(|node| (1..=nodes).contains(&node))
 }
 
@@ -188,7 +188,7 @@ pub enum Message {
 
 impl Message {
     /// Returns the message's kind and key fields for the trace.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         match self {
             Message::NewView { view, high, .. } => {
                 let high_view = high.as_ref().map_or(0, |high| high.view);
@@ -240,32 +240,37 @@ const fn kind(
     MessageKind { name, glyph, nature: class, fields }
 }
 
-pub static NEW_VIEW: MessageKind = kind("NewView", '△', MessageClass::Control, &["view", "high"]);
+pub(crate) static NEW_VIEW: MessageKind =
+    kind("NewView", '△', MessageClass::Control, &["view", "high"]);
 /// The `block` field is the short form of the hash.
-pub static PREPARE: MessageKind =
+pub(crate) static PREPARE: MessageKind =
     kind("Prepare", '■', MessageClass::Request, &["view", "block", "requests", "high"]);
 /// A prepare vote.
-pub static PREPARE_VOTE: MessageKind =
+pub(crate) static PREPARE_VOTE: MessageKind =
     kind("PrepareVote", '□', MessageClass::Reply, &["view", "block"]);
-pub static PRE_COMMIT: MessageKind =
+pub(crate) static PRE_COMMIT: MessageKind =
     kind("PreCommit", '◇', MessageClass::Control, &["view", "block"]);
 /// A pre-commit vote.
-pub static PRE_COMMIT_VOTE: MessageKind =
+pub(crate) static PRE_COMMIT_VOTE: MessageKind =
     kind("PreCommitVote", '□', MessageClass::Reply, &["view", "block"]);
-pub static COMMIT: MessageKind = kind("Commit", '◆', MessageClass::Control, &["view", "block"]);
+pub(crate) static COMMIT: MessageKind =
+    kind("Commit", '◆', MessageClass::Control, &["view", "block"]);
 /// A commit vote.
-pub static COMMIT_VOTE: MessageKind =
+pub(crate) static COMMIT_VOTE: MessageKind =
     kind("CommitVote", '□', MessageClass::Reply, &["view", "block"]);
-pub static DECIDE: MessageKind = kind("Decide", '▣', MessageClass::Control, &["view", "block"]);
-pub static TIMEOUT: MessageKind = kind("Timeout", '▲', MessageClass::Control, &["view", "height"]);
-pub static FETCH: MessageKind = kind("Fetch", '•', MessageClass::Request, &["height"]);
-pub static DECIDED: MessageKind = kind("Decided", '▣', MessageClass::Reply, &["height", "count"]);
+pub(crate) static DECIDE: MessageKind =
+    kind("Decide", '▣', MessageClass::Control, &["view", "block"]);
+pub(crate) static TIMEOUT: MessageKind =
+    kind("Timeout", '▲', MessageClass::Control, &["view", "height"]);
+pub(crate) static FETCH: MessageKind = kind("Fetch", '•', MessageClass::Request, &["height"]);
+pub(crate) static DECIDED: MessageKind =
+    kind("Decided", '▣', MessageClass::Reply, &["height", "count"]);
 /// A corrupted message.
-pub static GARBLED: MessageKind = kind("Garbled", '×', MessageClass::Control, &[]);
+pub(crate) static GARBLED: MessageKind = kind("Garbled", '×', MessageClass::Control, &[]);
 
 /// Returns the long and short display labels of a message, or `None` to display the message type's
 /// name instead.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Decided" => ("catch-up reply", "catch-up"),
         "PrepareVote" | "PreCommitVote" | "CommitVote" => (summary.kind.name, "vote"),

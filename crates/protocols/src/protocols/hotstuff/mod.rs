@@ -98,7 +98,7 @@ use crate::protocols::common::leader_rotation;
 /// Maximum number of times that the view timeout doubles. It doubles after every `f + 1`
 /// consecutive failed views: one of those views had an honest leader, so the timeout may be too
 /// short.
-pub const PATIENCE_DOUBLINGS_MAX: u32 = 6;
+pub(crate) const PATIENCE_DOUBLINGS_MAX: u32 = 6;
 
 /// Configuration of the `HotStuff` protocol.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -121,7 +121,7 @@ impl HotStuffSpec {
     ///
     /// # Errors
     /// Fails if `timeout` is out of range.
-    pub fn check(&self) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self) -> Result<(), InvalidSetting> {
         super::check_timer("timeout", self.timeout)
     }
 }
@@ -210,7 +210,7 @@ impl HotStuff {
     }
 
     /// Returns the leader of a view. Leadership rotates round robin.
-    pub fn leader(&self, view: u64) -> u16 {
+    pub(crate) fn leader(&self, view: u64) -> u16 {
         leader_rotation::hotstuff_leader(view, self.nodes)
     }
 }

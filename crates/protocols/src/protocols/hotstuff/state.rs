@@ -23,9 +23,9 @@ use crate::protocols::common::own_vote::OwnVote;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct VotingState {
     /// The last view in which the replica voted, or a later one that it has left without voting.
-    pub view: u64,
+    pub(crate) view: u64,
     /// The last phase of `view` in which the replica voted.
-    pub voted: Option<Phase>,
+    pub(crate) voted: Option<Phase>,
     /// The highest known prepare certificate (`prepareQC`).
     pub prepared: Option<Arc<Certificate>>,
     /// The highest pre-commit certificate that the replica has locked on (`lockedQC`).
@@ -43,11 +43,11 @@ impl VotingState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// The voting state.
-    pub voting_state: VotingState,
+    pub(crate) voting_state: VotingState,
     /// The undecided blocks that the replica holds, in no particular order.
-    pub branch: Branch,
+    pub(crate) branch: Branch,
     /// The decided blocks, starting at height 1.
-    pub chain: Vector<DecidedBlock>,
+    pub(crate) chain: Vector<DecidedBlock>,
 }
 
 impl Stable {
@@ -74,7 +74,7 @@ pub enum Delta {
 
 impl Delta {
     /// Applies the update to `stable`.
-    pub fn persist(&self, stable: &mut Stable) {
+    pub(crate) fn persist(&self, stable: &mut Stable) {
         match self {
             Delta::Promise(promise, branch) => {
                 stable.voting_state = promise.clone();
@@ -103,63 +103,63 @@ pub struct DecidedBlock {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// This replica's number.
-    pub me: u16,
+    pub(crate) me: u16,
     pub(super) own_vote: OwnVote,
 
     // The decided chain and the state machine that it drives.
     /// The decided blocks, starting at height 1.
     pub chain: Vector<DecidedBlock>,
     /// Total number of requests in the decided blocks. Each request counts as one log entry.
-    pub slots: u64,
+    pub(crate) slots: u64,
     /// The key-value store to which decided requests are applied.
-    pub store: Store,
+    pub(crate) store: Store,
     /// Requests waiting to be proposed.
-    pub pool: Pool,
+    pub(crate) pool: Pool,
 
     // Voting state and undecided blocks.
     /// The voting state that must survive a crash: the last vote, the newest prepare certificate
     /// and the lock.
     pub voting_state: VotingState,
     /// The current view, starting at 1.
-    pub view: u64,
+    pub(crate) view: u64,
     /// The certificate that let the replica enter the current view. A restart loses it.
-    pub entry: Option<Entry>,
+    pub(crate) entry: Option<Entry>,
     /// Undecided blocks, by hash.
-    pub tree: BTreeMap<BlockId, Arc<Block>>,
+    pub(crate) tree: BTreeMap<BlockId, Arc<Block>>,
     /// A commit certificate whose block cannot be executed until its missing ancestors arrive.
-    pub waiting: Option<Arc<Certificate>>,
+    pub(crate) waiting: Option<Arc<Certificate>>,
     /// A proposal for a later view and its sender, buffered until that view is entered.
-    pub early: Option<(u16, Message)>,
+    pub(crate) early: Option<(u16, Message)>,
 
     // State for view timeouts and view changes (the pacemaker).
     /// Number of consecutive views that ended without a decision.
-    pub failures: u32,
+    pub(crate) failures: u32,
     /// Whether the view timer is armed.
-    pub is_view_timer_armed: bool,
+    pub(crate) is_view_timer_armed: bool,
     /// Whether the replica has sent a timeout vote for the current view.
-    pub has_sent_timeout: bool,
+    pub(crate) has_sent_timeout: bool,
     /// The last vote cast, kept for retransmission.
-    pub last_vote: Option<Signed<Vote>>,
+    pub(crate) last_vote: Option<Signed<Vote>>,
     /// For each replica, its timeout vote with the highest view number.
-    pub timeout_votes: BTreeMap<u16, Signed<TimeoutVote>>,
+    pub(crate) timeout_votes: BTreeMap<u16, Signed<TimeoutVote>>,
 
     // State that is used only while this replica leads the view.
     /// The view and prepare certificate from each replica's newest `NewView` message.
-    pub new_views: BTreeMap<u16, (u64, Option<Arc<Certificate>>)>,
+    pub(crate) new_views: BTreeMap<u16, (u64, Option<Arc<Certificate>>)>,
     /// The last message broadcast in this view, kept for retransmission.
-    pub announced: Option<Message>,
+    pub(crate) announced: Option<Message>,
     /// The block proposed in this view.
-    pub proposal: Option<Arc<Block>>,
+    pub(crate) proposal: Option<Arc<Block>>,
     /// The votes for the proposal, by phase and replica.
-    pub votes: BTreeMap<Phase, BTreeMap<u16, Signed<Vote>>>,
+    pub(crate) votes: BTreeMap<Phase, BTreeMap<u16, Signed<Vote>>>,
     /// Replicas whose vote for the previous view arrived after that view had ended. A second late
     /// vote from one of them shows that it is lagging.
-    pub late: BTreeSet<u16>,
+    pub(crate) late: BTreeSet<u16>,
 }
 
 impl State {
     /// Creates the state of a replica with an empty disk.
-    pub fn new(me: u16) -> State {
+    pub(crate) fn new(me: u16) -> State {
         State {
             me,
             own_vote: OwnVote::default(),
@@ -189,7 +189,7 @@ impl State {
     /// Recovers the chain and voting state from disk. A block that does not match its child or its
     /// certificate is corrupt, so it and all later blocks must be fetched again. Returns one log
     /// entry per recovered request, and whether corruption was found.
-    pub fn restore(&mut self, disk: &Stable) -> (Vec<Slot>, bool) {
+    pub(crate) fn restore(&mut self, disk: &Stable) -> (Vec<Slot>, bool) {
         self.voting_state = disk.voting_state.clone();
         self.view = disk.voting_state.view.max(1);
         for block in &*disk.branch {
@@ -224,7 +224,7 @@ impl State {
     }
 
     /// Returns the height of the last decided block.
-    pub fn height(&self) -> u64 {
+    pub(crate) fn height(&self) -> u64 {
         self.chain.len() as u64
     }
 
@@ -236,13 +236,13 @@ impl State {
     }
 
     /// Returns the hash of the last decided block.
-    pub fn tip(&self) -> BlockId {
+    pub(crate) fn tip(&self) -> BlockId {
         self.chain.last().map_or(BlockId::GENESIS, |decided| decided.block.id())
     }
 
     /// Returns the undecided blocks between the last decided block and `to`, including `to`, oldest
     /// first. Returns `None` if any is missing or `to` does not extend the decided chain.
-    pub fn path(&self, to: &Arc<Block>) -> Option<Vec<Arc<Block>>> {
+    pub(crate) fn path(&self, to: &Arc<Block>) -> Option<Vec<Arc<Block>>> {
         let mut path = vec![Arc::clone(to)];
         let mut ancestor = to.parent();
         while ancestor != self.tip() {
@@ -273,13 +273,13 @@ impl State {
 
     /// Returns the highest prepared block, if it is undecided and this replica has all blocks
     /// between it and the decided chain.
-    pub fn open(&self) -> Option<&Arc<Block>> {
+    pub(crate) fn open(&self) -> Option<&Arc<Block>> {
         let block = &self.voting_state.prepared.as_ref()?.block;
         (block.height() > self.height() && self.has_chain_to(block)).then_some(block)
     }
 
     /// Returns whether any request or block is waiting to be decided.
-    pub fn has_work(&self) -> bool {
+    pub(crate) fn has_work(&self) -> bool {
         !self.pool.is_empty() || self.open().is_some() || self.has_pending_decision()
     }
 
@@ -321,6 +321,6 @@ impl State {
 }
 
 /// Returns a certificate's view, or 0 for the genesis certificate.
-pub fn view_of(certificate: Option<&Arc<Certificate>>) -> u64 {
+pub(crate) fn view_of(certificate: Option<&Arc<Certificate>>) -> u64 {
     certificate.map_or(0, |certificate| certificate.view)
 }

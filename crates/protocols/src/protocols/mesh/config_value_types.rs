@@ -259,7 +259,7 @@ const UNITS: [(&str, Span); 3] =
 
 impl PerTime {
     /// Creates a rate of `calls` requests per second.
-    pub const fn second(calls: u64) -> PerTime {
+    pub(crate) const fn second(calls: u64) -> PerTime {
         PerTime { thousandths: calls * 1_000, period: Span::secs(1) }
     }
 
@@ -331,9 +331,9 @@ pub struct Times(u32);
 
 impl Times {
     /// One call per request.
-    pub const ONCE: Times = Times(1_000_000);
+    pub(crate) const ONCE: Times = Times(1_000_000);
     /// Maximum number of calls per request to one dependency.
-    pub const MOST: f64 = 1_000.0;
+    pub(crate) const MOST: f64 = 1_000.0;
 
     pub(super) const fn whole(times: u32) -> Times {
         Times(times * 1_000_000)
@@ -346,7 +346,7 @@ impl Times {
     }
 
     /// Returns the mean number of calls.
-    pub fn mean(self) -> f64 {
+    pub(crate) fn mean(self) -> f64 {
         f64::from(self.0) / 1e6
     }
 

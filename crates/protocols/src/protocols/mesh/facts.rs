@@ -6,7 +6,7 @@ use faultlab_sim::{MessageSummary, Role};
 use crate::protocols::facts::{Facts, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Purpose};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     // No instance leads or follows another.
     roles: &[Role::Member],
     // The names of the timers for a call's timeout and for the delay before its retry.

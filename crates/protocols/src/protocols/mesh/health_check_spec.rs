@@ -21,7 +21,7 @@ pub struct HealthCheckSpec {
     pub timeout: Span,
     /// Number of consecutive failed checks before the instance stops receiving requests.
     #[serde(alias = "misses")]
-    pub failure_threshold: u16,
+    pub(crate) failure_threshold: u16,
     /// If the fraction of healthy instances falls below this, callers ignore health checks and send
     /// requests to all instances.
     #[serde(alias = "keep")]
@@ -29,10 +29,10 @@ pub struct HealthCheckSpec {
     /// How long an instance keeps advertising itself as healthy after failing its check. Each
     /// instance samples its own delay from this range.
     #[serde(alias = "holds")]
-    pub withdraw_delay: SpanRange,
+    pub(crate) withdraw_delay: SpanRange,
     /// How long an instance waits to advertise itself as healthy after its check passes again.
     #[serde(alias = "back")]
-    pub restore_delay: SpanRange,
+    pub(crate) restore_delay: SpanRange,
     /// Whether the check waits for a worker, in the same queue as requests.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub uses_worker: bool,

@@ -21,7 +21,7 @@ use super::message::Message;
 impl Step<'_> {
     /// Handles a monitoring result. After enough consecutive failures, starts the incident
     /// response.
-    pub fn on_monitoring_result(&mut self, is_healthy: bool) {
+    pub(crate) fn on_monitoring_result(&mut self, is_healthy: bool) {
         let Some(repairs) = &self.service.spec.repairs else { return };
         if is_healthy {
             return self.end_incident_response();
@@ -52,7 +52,7 @@ impl Step<'_> {
 
     /// Makes the operators try their repair tools, by calling the services that those tools depend
     /// on.
-    pub fn try_repair_tools(&mut self) {
+    pub(crate) fn try_repair_tools(&mut self) {
         if self.state.operators.at_work {
             self.start_internal_job(WorkOrigin::Repair);
         }
@@ -60,13 +60,13 @@ impl Step<'_> {
 
     /// Returns the dependency that gives the operators out-of-band access: a second route that they
     /// try if their tools fail.
-    pub fn out_of_band(&self) -> Option<&str> {
+    pub(crate) fn out_of_band(&self) -> Option<&str> {
         self.service.spec.repairs.as_ref()?.out_of_band.as_deref()
     }
 
     /// Handles the result of the operators' attempt to use their repair tools. If the tools work,
     /// repairs the system. Otherwise reports that the operators are locked out, and retries later.
-    pub fn on_tools_result(&mut self, tools_work: bool) {
+    pub(crate) fn on_tools_result(&mut self, tools_work: bool) {
         let operators = &mut self.state.operators;
         if !operators.at_work {
             return;
@@ -82,13 +82,13 @@ impl Step<'_> {
         self.try_tools_later();
     }
 
-    pub fn try_tools_later(&mut self) {
+    pub(crate) fn try_tools_later(&mut self) {
         let monitoring_interval = self.service.spec.effective_check().interval;
         self.arm(Timer::TryTools, monitoring_interval);
     }
 
     /// Undoes all admin commands and repairs any other faults.
-    pub fn repair(&mut self) {
+    pub(crate) fn repair(&mut self) {
         let services = &self.graph.services;
         for command in services.iter().filter_map(|service| service.spec.command.as_ref()) {
             for instance in self.graph.instances(&command.target) {
@@ -113,7 +113,7 @@ impl Step<'_> {
 
     /// Returns whether the operators monitor the dependency at this index. By default, they monitor
     /// the first.
-    pub fn monitors_dependency(&self, dependency: usize) -> bool {
+    pub(crate) fn monitors_dependency(&self, dependency: usize) -> bool {
         let repairs = self.service.spec.repairs.as_ref();
         match repairs.and_then(|repairs| repairs.watches.as_deref()) {
             Some(monitored) => self.service.dependency_name(dependency) == monitored,
@@ -124,7 +124,7 @@ impl Step<'_> {
 
 /// The state of a team of operators.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct OperatorTeam {
+pub(crate) struct OperatorTeam {
     /// Number of consecutive failed monitoring checks.
     pub failed_checks: u16,
     /// Whether an incident response is in progress.

@@ -11,11 +11,11 @@ use super::config_value_types::{ServiceTime, Times};
 #[serde(deny_unknown_fields, rename = "Lease")]
 pub struct LeaseSpec {
     /// The dependency that grants the lease. Renewals use its timeout and retry delay.
-    pub from: String,
+    pub(crate) from: String,
     /// How long a lease is valid.
-    pub duration: Span,
+    pub(crate) duration: Span,
     /// The age at which a lease is renewed.
-    pub renew_after: Span,
+    pub(crate) renew_after: Span,
 }
 
 /// Asynchronous replication from a primary.
@@ -25,15 +25,15 @@ pub struct ReplicaSpec {
     /// The service whose writes are replicated.
     pub primary: String,
     /// Time between two fetches of the primary's log.
-    pub interval: Span,
+    pub(crate) interval: Span,
     /// Catch-up speed: seconds of the primary's log that a lagging replica applies per second.
     /// `Times` serves here as a plain decimal factor.
-    pub catch_up: Times,
+    pub(crate) catch_up: Times,
     /// The replication lag beyond which the replica's responses are marked as stale.
-    pub max_lag: Span,
+    pub(crate) max_lag: Span,
     /// Time without a response from the primary after which the replica is promoted. Never if
     /// `None`.
-    pub promote_after: Option<Span>,
+    pub(crate) promote_after: Option<Span>,
 }
 
 impl Default for ReplicaSpec {
@@ -59,7 +59,7 @@ pub struct ReleaseSpec {
     /// subscribers, and then to 50%. A stage begins once all subscribers in the previous one have
     /// loaded the update.
     #[serde(default)]
-    pub stages: Vec<Rate>,
+    pub(crate) stages: Vec<Rate>,
 }
 
 /// A subscription to another service's releases.
@@ -69,7 +69,7 @@ pub struct UpdatesSpec {
     /// The name of the service that publishes the updates.
     pub from: String,
     /// Interval at which each subscribing instance polls for an update.
-    pub interval: Span,
+    pub(crate) interval: Span,
 }
 
 /// One step of the operators' response to an outage.

@@ -101,17 +101,17 @@ pub enum Answer {
 
 impl Answer {
     /// Returns whether the request was served, even if the response is degraded or stale.
-    pub const fn serves(self) -> bool {
+    pub(crate) const fn serves(self) -> bool {
         matches!(self, Answer::Whole | Answer::Less | Answer::Old)
     }
 
-    pub const fn failure(self) -> Option<CallFailure> {
+    pub(crate) const fn failure(self) -> Option<CallFailure> {
         self.outcome().failure()
     }
 
     /// Converts the status to a client outcome. `Outcome` is shared with the key-value protocols,
     /// so `Written` here means full success, and `Refused` means any error response.
-    pub const fn outcome(self) -> Outcome {
+    pub(crate) const fn outcome(self) -> Outcome {
         match self {
             Answer::Whole => Outcome::Written,
             Answer::Less => Outcome::IN_PART,
@@ -127,10 +127,10 @@ impl Answer {
 // The names of kinds and fields appear in saved traces, so they cannot change.
 
 /// A request. Here and in the kinds below, `number` is the call ID.
-pub static REQUEST: MessageKind =
+pub(crate) static REQUEST: MessageKind =
     MessageKind { name: "Call", glyph: '→', nature: MessageClass::Request, fields: &["number"] };
 /// A request that has a named type, such as `checkout`.
-pub static TYPED_REQUEST: MessageKind = MessageKind {
+pub(crate) static TYPED_REQUEST: MessageKind = MessageKind {
     name: "Call",
     glyph: '→',
     nature: MessageClass::Request,
@@ -144,14 +144,14 @@ pub static RESPONSE: MessageKind = MessageKind {
     fields: &["number", "lacking", "old"],
 };
 /// An error response. `busy` is 1 if the cause is overload.
-pub static ERROR: MessageKind = MessageKind {
+pub(crate) static ERROR: MessageKind = MessageKind {
     name: "Error",
     glyph: '✗',
     nature: MessageClass::Reply,
     fields: &["number", "busy"],
 };
 /// A health report.
-pub static HEALTH_REPORT: MessageKind =
+pub(crate) static HEALTH_REPORT: MessageKind =
     MessageKind { name: "Well", glyph: '∙', nature: MessageClass::Probe, fields: &[] };
 
 /// A refused connection. `limit` is 1 if the cause is the connection limit.
@@ -169,22 +169,22 @@ pub(super) static LOAD: MessageKind =
     MessageKind { name: "Load", glyph: '∙', nature: MessageClass::Probe, fields: &["busy"] };
 
 /// `Message::May`, which requests approval for an admin command that stops `instances` instances.
-pub static APPROVAL_REQUEST: MessageKind = MessageKind {
+pub(crate) static APPROVAL_REQUEST: MessageKind = MessageKind {
     name: "Command?",
     glyph: '!',
     nature: MessageClass::Control,
     fields: &["copies"],
 };
 /// A stop command.
-pub static STOP: MessageKind =
+pub(crate) static STOP: MessageKind =
     MessageKind { name: "Stop", glyph: '■', nature: MessageClass::Control, fields: &[] };
 /// A start command.
-pub static START: MessageKind =
+pub(crate) static START: MessageKind =
     MessageKind { name: "Start", glyph: '▷', nature: MessageClass::Control, fields: &[] };
 
 impl Message {
     /// Returns the message's kind and key fields for the trace.
-    pub const fn detail(self) -> MessageSummary {
+    pub(crate) const fn detail(self) -> MessageSummary {
         match self {
             Message::Ask { call, kind } | Message::BoundedRequest { call, kind, .. } => {
                 request_summary(call, kind)
@@ -234,7 +234,7 @@ const fn response_summary(call: u32, status: Answer) -> MessageSummary {
 }
 
 /// Returns the long and short display labels of a message, or `None` to use the name of its kind.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     let flags = summary.values.map(|value| value == 1);
     Some(match summary.kind.name {
         "Well" => ("healthy", "healthy"),

@@ -135,7 +135,7 @@ pub static ENTRY: Entry = Entry {
 };
 
 /// Returns a typical three-tier system: web, application and database.
-pub fn example() -> MeshSpec {
+pub(crate) fn example() -> MeshSpec {
     let users = ServiceSpec {
         rate: Some(PerTime::second(50)),
         depends_on: one_dependency(

@@ -38,7 +38,7 @@ pub struct ResolvedService {
     pub reaches: Vec<bool>,
     /// This service's overrides of service time and call counts for each named request type, in the
     /// order of `ServiceGraph::kinds`.
-    pub kinds: Vec<Option<KindSpec>>,
+    pub(crate) kinds: Vec<Option<KindSpec>>,
     /// Number of instances running at the start. The rest are on standby until the autoscaler adds
     /// them.
     pub min_instances: u16,
@@ -46,7 +46,7 @@ pub struct ResolvedService {
     pub call_order: Vec<usize>,
     /// The instances that download the update that this service publishes, in staged rollout order.
     /// Those that an autoscaler may add belong to no stage.
-    pub subscribers: Vec<Address>,
+    pub(crate) subscribers: Vec<Address>,
 }
 
 impl ResolvedService {
@@ -112,7 +112,7 @@ impl ResolvedService {
     }
 
     /// Returns the dependency that is called if a call to `dependency` fails.
-    pub fn fallback(&self, dependency: usize) -> Option<usize> {
+    pub(crate) fn fallback(&self, dependency: usize) -> Option<usize> {
         self.spec.fallback_of(dependency)
     }
 

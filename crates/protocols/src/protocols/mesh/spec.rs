@@ -216,10 +216,10 @@ impl ServiceSpec {
 pub struct KindSpec {
     /// The service time for this request type. Defaults to the service's.
     #[serde(alias = "takes")]
-    pub service_time: Option<ServiceTime>,
+    pub(crate) service_time: Option<ServiceTime>,
     /// Number of calls to each listed dependency, overriding the dependency's `per_request`.
     #[serde(alias = "times")]
-    pub per_request: Named<Times>,
+    pub(crate) per_request: Named<Times>,
 }
 
 /// How a service calls one of its dependencies.
@@ -237,7 +237,7 @@ pub struct DependencySpec {
     #[serde(alias = "wait")]
     pub retry_delay: Span,
     /// Whether to use exponential backoff with full jitter instead of a fixed delay.
-    pub backoff: bool,
+    pub(crate) backoff: bool,
     /// The retry budget: the maximum fraction of calls that may be retried, such as `0.1`.
     /// Unlimited if `None`.
     #[serde(alias = "budget")]
@@ -287,7 +287,7 @@ pub struct DependencySpec {
     /// Recursion limit: how many times one request may follow this dependency around a dependency
     /// cycle.
     #[serde(skip_serializing_if = "is_default")]
-    pub max_depth: Option<u8>,
+    pub(crate) max_depth: Option<u8>,
 }
 
 impl Default for DependencySpec {
@@ -355,17 +355,17 @@ impl DependencySpec {
 pub struct CacheSpec {
     /// Hit rate when the cache is full.
     #[serde(alias = "hits")]
-    pub hit_rate: Rate,
+    pub(crate) hit_rate: Rate,
     /// Number of entries in a full cache. After a restart, the cache is empty and must refill.
-    pub keys: u32,
+    pub(crate) keys: u32,
     /// The TTL: how long entries stay fresh after the last response from the dependencies.
     #[serde(alias = "fresh")]
-    pub ttl: Span,
+    pub(crate) ttl: Span,
     /// How stale entries are handled.
     pub stale: Stale,
     /// The cache empties after this long without a request. Zero disables this.
     #[serde(alias = "idle")]
-    pub idle_timeout: Span,
+    pub(crate) idle_timeout: Span,
 }
 
 impl Default for CacheSpec {
@@ -428,19 +428,19 @@ pub struct QueueSpec {
     /// Time after which a message that has not been acknowledged is delivered again.
     pub visibility_timeout: Span,
     /// Number of deliveries after which a message is dead-lettered. Unlimited if `None`.
-    pub max_deliveries: Option<u16>,
+    pub(crate) max_deliveries: Option<u16>,
     /// Maximum number of messages that are delivered but not yet acknowledged.
     ///
     /// If `None`, the limit is the total number of workers of the first consumer service, divided
     /// among the queue's instances. Failed deliveries do not count towards that default limit.
     pub max_in_flight: Option<u32>,
     /// Number of messages that one instance stores. Further messages are rejected.
-    pub capacity: u32,
+    pub(crate) capacity: u32,
     /// If a message waits longer than this, the trace reports that the queue has a backlog.
     pub max_age: Span,
     /// The age at which a message is dropped instead of delivered. Unlimited if `None`.
     #[serde(skip_serializing_if = "is_default")]
-    pub ttl: Option<Span>,
+    pub(crate) ttl: Option<Span>,
 }
 
 impl Default for QueueSpec {
@@ -462,7 +462,7 @@ impl Default for QueueSpec {
 #[serde(deny_unknown_fields, default)]
 pub struct AutoscaleSpec {
     /// Maximum number of instances.
-    pub max_replicas: u16,
+    pub(crate) max_replicas: u16,
     /// The fraction of workers that should be busy.
     pub target: Rate,
     /// Interval between scaling decisions. Utilisation is averaged over it.
@@ -470,7 +470,7 @@ pub struct AutoscaleSpec {
     /// Time from a scale-up decision until the new instances start.
     pub delay: Span,
     /// How long the load must stay low before the autoscaler removes instances.
-    pub scale_down_delay: Span,
+    pub(crate) scale_down_delay: Span,
 }
 
 impl Default for AutoscaleSpec {
@@ -493,10 +493,10 @@ pub struct CommandSpec {
     pub at: Span,
     /// The service to stop.
     #[serde(alias = "stops")]
-    pub target: String,
+    pub(crate) target: String,
     /// Number of instances to stop. Zero means all.
     #[serde(alias = "copies")]
-    pub replicas: u16,
+    pub(crate) replicas: u16,
     /// Time after which the command is rolled back and the stopped instances resume. Zero means
     /// never. This models `commit confirmed` in Junos, which undoes a change unless an operator
     /// confirms it, by default within 10 minutes.
@@ -504,7 +504,7 @@ pub struct CommandSpec {
     /// Whether the command only takes the target instances' network links down, instead of stopping
     /// them.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub disconnects: bool,
+    pub(crate) disconnects: bool,
 }
 
 /// How operators repair an outage.
@@ -513,17 +513,17 @@ pub struct CommandSpec {
 pub struct RepairsSpec {
     /// The dependency that the operators monitor in order to detect an outage. Defaults to their
     /// first dependency.
-    pub watches: Option<String>,
+    pub(crate) watches: Option<String>,
     /// Time that the operators need to diagnose an outage. They then try their repair tools, which
     /// are modelled as the services that the operators depend on.
-    pub after: Span,
+    pub(crate) after: Span,
     /// Additional time for a manual repair if the tools do not work.
     #[serde(rename = "by_hand")]
-    pub manual_repair_time: SpanRange,
+    pub(crate) manual_repair_time: SpanRange,
     /// A dependency that gives the operators out-of-band access, so that they can repair remotely
     /// even if their usual tools fail.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub out_of_band: Option<String>,
+    pub(crate) out_of_band: Option<String>,
     /// The steps of the operators' scripted incident response, in order. If there are none, the
     /// operators repair all faults at once.
     #[serde(skip_serializing_if = "is_default")]

@@ -4,7 +4,7 @@
 
 /// The highest valid ballot, far beyond what any run reaches. Higher ones are forged or corrupted
 /// and are ignored, since one such message could otherwise exhaust the ballot space.
-pub const BALLOT_MAX: u64 = 1 << 48;
+pub(crate) const BALLOT_MAX: u64 = 1 << 48;
 
 /// A proposal number, starting at 1. Zero means no ballot and is lower than all others.
 ///
@@ -15,10 +15,10 @@ pub struct Ballot(pub u64);
 
 impl Ballot {
     /// The absence of a ballot.
-    pub const NONE: Ballot = Ballot(0);
+    pub(crate) const NONE: Ballot = Ballot(0);
 
     /// Returns the node that owns this ballot, or `None` if the ballot is invalid.
-    pub const fn owner(self, nodes: u16) -> Option<u16> {
+    pub(crate) const fn owner(self, nodes: u16) -> Option<u16> {
         if self.0 == 0 || self.0 > BALLOT_MAX || nodes == 0 {
             return None;
         }
@@ -27,7 +27,7 @@ impl Ballot {
 
     /// Returns the lowest ballot of `node` that exceeds this one, or `None` if ballots are
     /// exhausted.
-    pub const fn next(self, node: u16, nodes: u16) -> Option<Ballot> {
+    pub(crate) const fn next(self, node: u16, nodes: u16) -> Option<Ballot> {
         let node = node as u64;
         let nodes = nodes as u64;
         if self.0 >= BALLOT_MAX - nodes {

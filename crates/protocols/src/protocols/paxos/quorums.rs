@@ -12,7 +12,7 @@ use crate::protocols::{InvalidSetting, check_range};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Quorums {
     /// Number of promises needed to propose a value (phase 1).
-    pub prepare: u16,
+    pub(crate) prepare: u16,
     /// Number of acceptances needed to choose a value (phase 2).
     pub accept: u16,
 }
@@ -20,7 +20,7 @@ pub struct Quorums {
 impl Quorums {
     /// Returns the quorum sizes for a cluster of `nodes`. A size that is `None` defaults to a
     /// majority.
-    pub fn of(nodes: u16, prepare: Option<u16>, accept: Option<u16>) -> Quorums {
+    pub(crate) fn of(nodes: u16, prepare: Option<u16>, accept: Option<u16>) -> Quorums {
         let majority = majority(nodes);
         Quorums { prepare: prepare.unwrap_or(majority), accept: accept.unwrap_or(majority) }
     }
@@ -30,7 +30,7 @@ impl Quorums {
     /// # Errors
     /// Fails if a quorum is empty or larger than the cluster, or if the quorums need not intersect
     /// and `allows_disjoint` is `false`.
-    pub fn check(self, nodes: u16, allows_disjoint: bool) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(self, nodes: u16, allows_disjoint: bool) -> Result<(), InvalidSetting> {
         let cluster_size = u64::from(nodes);
         check_range("prepare_quorum", u64::from(self.prepare), 1..=cluster_size)?;
         check_range("accept_quorum", u64::from(self.accept), 1..=cluster_size)?;

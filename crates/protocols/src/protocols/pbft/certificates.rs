@@ -21,9 +21,9 @@ use crate::protocols::common::leader_rotation;
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Proof {
     /// Sequence number and state digest of the checkpoint.
-    pub checkpoint: CheckpointStatement,
+    pub(crate) checkpoint: CheckpointStatement,
     /// Signed checkpoint messages, sorted by signer. Empty for the genesis checkpoint.
-    pub signed: Vec<Signed<CheckpointStatement>>,
+    pub(crate) signed: Vec<Signed<CheckpointStatement>>,
 }
 
 /// A prepared certificate: proof that a quorum agreed on one request for a given sequence number
@@ -43,11 +43,11 @@ pub struct Decision {
     /// The view in which the request was committed.
     pub view: u64,
     /// The sequence number at which the request was committed.
-    pub seq: u64,
+    pub(crate) seq: u64,
     /// The request, or `None` for the null request.
-    pub request: Option<Request>,
+    pub(crate) request: Option<Request>,
     /// Commits from a quorum, sorted by signer.
-    pub commits: Vec<Signed<Statement>>,
+    pub(crate) commits: Vec<Signed<Statement>>,
 }
 
 impl Decision {
@@ -62,12 +62,12 @@ impl Decision {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ViewChange {
     /// The view to move to.
-    pub view: u64,
+    pub(crate) view: u64,
     /// Proof of the sender's last stable checkpoint (n and C in the paper).
-    pub stable: Arc<Proof>,
+    pub(crate) stable: Arc<Proof>,
     /// A certificate for each request prepared after the checkpoint, by ascending sequence number
     /// (P in the paper).
-    pub prepared: Vec<Arc<Prepared>>,
+    pub(crate) prepared: Vec<Arc<Prepared>>,
 }
 
 /// A new primary's announcement that its view has started, with the messages that justify it
@@ -75,17 +75,17 @@ pub struct ViewChange {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NewView {
     /// The new view.
-    pub view: u64,
+    pub(crate) view: u64,
     /// View-change messages from a quorum, sorted by sender (V in the paper).
-    pub changes: Vec<Arc<Signed<ViewChange>>>,
+    pub(crate) changes: Vec<Arc<Signed<ViewChange>>>,
     /// The view's initial pre-prepares, with consecutive, ascending sequence numbers (O in the
     /// paper).
-    pub orders: Vec<Signed<Statement>>,
+    pub(crate) orders: Vec<Signed<Statement>>,
 }
 
 /// The initial state of a new view, derived from view-change messages (§4.4).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Opening {
+pub(crate) struct Opening {
     /// The latest stable checkpoint in any of the view-change messages. Its sequence number is the
     /// paper's min-s.
     pub stable: Arc<Proof>,
@@ -98,7 +98,7 @@ pub struct Opening {
 
 impl Opening {
     /// Computes the initial state of a view from a quorum's view-change messages.
-    pub fn of(changes: &[Arc<Signed<ViewChange>>]) -> Opening {
+    pub(crate) fn of(changes: &[Arc<Signed<ViewChange>>]) -> Opening {
         let proofs = changes.iter().map(|change| &change.value().stable);
         let stable = proofs.max_by_key(|proof| proof.checkpoint.seq).cloned().unwrap_or_default();
         let first_seq = stable.checkpoint.seq + 1;
@@ -130,7 +130,7 @@ impl Opening {
     }
 
     /// Returns the view's initial pre-prepares, for the primary to sign.
-    pub fn statements(&self, view: u64) -> impl Iterator<Item = Statement> + '_ {
+    pub(crate) fn statements(&self, view: u64) -> impl Iterator<Item = Statement> + '_ {
         let sequence_numbers = self.stable.checkpoint.seq + 1..;
         sequence_numbers.zip(&self.requests).map(move |(seq, request)| {
             let digest = Digest::of(request.as_ref());
@@ -148,18 +148,18 @@ pub(super) const fn quorum_size(nodes: u16) -> usize {
 
 impl Pbft {
     /// Returns f, the number of faulty replicas tolerated, where n ≥ 3f + 1 (§3).
-    pub const fn faults(&self) -> usize {
+    pub(crate) const fn faults(&self) -> usize {
         faults_tolerated(self.nodes) as usize
     }
 
     /// Returns the quorum size, 2f + 1 for n = 3f + 1 (§4.2). Any two quorums share f + 1 replicas,
     /// at least one of them correct.
-    pub const fn quorum(&self) -> usize {
+    pub(crate) const fn quorum(&self) -> usize {
         quorum_size(self.nodes)
     }
 
     /// Returns the weak quorum size, f + 1, which guarantees one correct replica.
-    pub const fn weak(&self) -> usize {
+    pub(crate) const fn weak(&self) -> usize {
         self.faults() + 1
     }
 
@@ -169,7 +169,7 @@ impl Pbft {
     }
 
     /// Returns the ID of the signer, or `None` if it is not a replica.
-    pub fn signer<T>(&self, signed: &Signed<T>) -> Option<u16> {
+    pub(crate) fn signer<T>(&self, signed: &Signed<T>) -> Option<u16> {
         signed.signer().node().filter(|node| (1..=self.nodes).contains(node))
     }
 
@@ -191,7 +191,7 @@ impl Pbft {
 
     /// Returns whether a pre-prepare is signed by its view's primary and matches the attached
     /// request.
-    pub fn is_order(&self, order: &Order) -> bool {
+    pub(crate) fn is_order(&self, order: &Order) -> bool {
         let statement = order.statement();
         statement.phase == Phase::PrePrepare
             && self.signer(&order.pre_prepare) == Some(self.primary(statement.view))
@@ -200,11 +200,11 @@ impl Pbft {
     }
 
     /// Returns whether a stable checkpoint proof is valid.
-    pub fn is_proof(&self, proof: &Proof) -> bool {
+    pub(crate) fn is_proof(&self, proof: &Proof) -> bool {
         let Proof { checkpoint: mark, signed } = proof;
         // Every replica knows the genesis checkpoint, so it has no signatures.
         if mark.seq == 0 {
-            return *mark == self.genesis().checkpoint && signed.is_empty();
+            return *mark == Pbft::genesis().checkpoint && signed.is_empty();
         }
         mark.seq % self.spec.checkpoint_every == 0
             && signed.len() >= self.quorum()
@@ -213,7 +213,7 @@ impl Pbft {
     }
 
     /// Returns whether a prepared certificate is valid.
-    pub fn is_prepared(&self, certificate: &Prepared) -> bool {
+    pub(crate) fn is_prepared(&self, certificate: &Prepared) -> bool {
         let Prepared { order, prepares } = certificate;
         let expected = Statement { phase: Phase::Prepare, ..*order.statement() };
         let primary = order.pre_prepare.signer();
@@ -228,7 +228,7 @@ impl Pbft {
     }
 
     /// Returns whether a commit certificate is valid.
-    pub fn is_decision(&self, decision: &Decision) -> bool {
+    pub(crate) fn is_decision(&self, decision: &Decision) -> bool {
         let Decision { view, seq, request, commits } = decision;
         let digest = decision.digest();
         let expected = Statement { phase: Phase::Commit, view: *view, seq: *seq, digest };
@@ -239,7 +239,7 @@ impl Pbft {
     }
 
     /// Returns whether a view-change message and all its certificates are valid (§4.4).
-    pub fn is_view_change(&self, change: &Signed<ViewChange>) -> bool {
+    pub(crate) fn is_view_change(&self, change: &Signed<ViewChange>) -> bool {
         let ViewChange { view, stable, prepared } = change.value();
         if self.signer(change).is_none() || !self.is_proof(stable) {
             return false;
@@ -262,7 +262,7 @@ impl Pbft {
 
     /// Validates a new-view message and returns the view's initial state, or `None` if the message
     /// is invalid (§4.4).
-    pub fn opening(&self, new_view: &Signed<NewView>) -> Option<Opening> {
+    pub(crate) fn opening(&self, new_view: &Signed<NewView>) -> Option<Opening> {
         let NewView { view, changes, orders } = new_view.value();
         // The view's primary must show that a quorum of replicas validly requested this view.
         let is_justified = self.signer(new_view) == Some(self.primary(*view))

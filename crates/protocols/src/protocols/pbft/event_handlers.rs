@@ -19,7 +19,7 @@ use super::state::{Delta, Slot, State, Watch};
 use super::{Pbft, Timer};
 
 /// A replica's configuration, state and outbox, borrowed while it handles one event.
-pub struct Step<'a> {
+pub(crate) struct Step<'a> {
     pub pbft: &'a Pbft,
     pub state: &'a mut State,
     pub out: &'a mut Outbox<Pbft>,
@@ -27,7 +27,7 @@ pub struct Step<'a> {
 
 impl Step<'_> {
     /// Handles the event, then updates the timers.
-    pub fn handle(mut self, event: Event<Pbft>) {
+    pub(crate) fn handle(mut self, event: Event<Pbft>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::View) => self.on_view_timeout(),
@@ -58,53 +58,53 @@ impl Step<'_> {
     }
 
     /// Returns whether this replica is its view's primary.
-    pub fn is_primary(&self) -> bool {
+    pub(crate) fn is_primary(&self) -> bool {
         self.pbft.primary(self.state.view) == self.state.me
     }
 
     /// Returns the high watermark, which is the highest sequence number that this replica accepts
     /// (§4.2).
-    pub fn high_watermark(&self) -> u64 {
+    pub(crate) fn high_watermark(&self) -> u64 {
         self.state.low_watermark() + self.pbft.window()
     }
 
     /// Returns whether a sequence number is between the watermarks (§4.2).
-    pub fn is_in_window(&self, seq: u64) -> bool {
+    pub(crate) fn is_in_window(&self, seq: u64) -> bool {
         self.state.low_watermark() < seq && seq <= self.high_watermark()
     }
 
     /// Returns the messages and certificates stored for sequence number `seq`, creating an empty
     /// record if needed. `seq` must be between the watermarks.
-    pub fn slot(&mut self, seq: u64) -> &mut Slot {
+    pub(crate) fn slot(&mut self, seq: u64) -> &mut Slot {
         invariant!(self.is_in_window(seq), "there are slots between the watermarks alone");
         self.state.slots.entry(seq).or_default()
     }
 
-    pub fn send(&mut self, to: u16, msg: Message) {
+    pub(crate) fn send(&mut self, to: u16, msg: Message) {
         self.out.send(Address::Node(to), msg);
     }
 
     /// Broadcasts to all other replicas.
-    pub fn broadcast(&mut self, msg: &Message) {
+    pub(crate) fn broadcast(&mut self, msg: &Message) {
         for to in (1..=self.pbft.nodes).filter(|to| *to != self.state.me) {
             self.out.send(Address::Node(to), msg.clone());
         }
     }
 
     /// Writes a change to disk. Later messages are held until the write is durable.
-    pub fn save(&mut self, delta: Delta) {
+    pub(crate) fn save(&mut self, delta: Delta) {
         self.out.save(delta);
     }
 
     /// Writes the change that this replica's next vote depends on. Returns the ID of the write.
-    pub fn save_vote(&mut self, delta: Delta) -> WriteId {
+    pub(crate) fn save_vote(&mut self, delta: Delta) -> WriteId {
         let write_id = self.out.save(delta);
         self.state.own_vote.cast(write_id);
         write_id
     }
 
     /// Signs a prepare or commit, stores it locally and broadcasts it.
-    pub fn cast_vote(&mut self, statement: Statement) {
+    pub(crate) fn cast_vote(&mut self, statement: Statement) {
         let signed = self.out.sign(statement);
         let me = self.state.me;
         self.slot(statement.seq).put(me, signed);
@@ -112,19 +112,19 @@ impl Step<'_> {
     }
 
     /// Records in the trace that a safeguard, such as "signature", rejected a message from `from`.
-    pub fn report_containment(&mut self, safeguard: &'static str, from: Address) {
+    pub(crate) fn report_containment(&mut self, safeguard: &'static str, from: Address) {
         self.out.note(ProtocolEvent::Contained { by: safeguard, from });
     }
 
     /// Emits the replica's role in the current view to the trace.
-    pub fn report_role(&mut self) {
+    pub(crate) fn report_role(&mut self) {
         let is_active_primary = !self.state.is_changing_view() && self.is_primary();
         let role = if is_active_primary { Role::Primary } else { Role::Backup };
         self.out.note(ProtocolEvent::Role { role, epoch: self.state.view });
     }
 
     /// Arms or disarms the view and retransmission timers to match the current state.
-    pub fn update_timers(&mut self) {
+    pub(crate) fn update_timers(&mut self) {
         self.update_view_timer();
         self.update_retransmission_timer();
     }

@@ -21,7 +21,7 @@ use crate::protocols::facts::{
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Payload, Purpose, Tally};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Primary, Role::Backup],
     diagram: super::diagram::diagram,
     leadership: Leadership::Stable,
@@ -74,7 +74,7 @@ fn topic(record: &Record) -> Option<Topic> {
 }
 
 /// Returns the quorum for a cluster of `nodes` replicas, all of which vote.
-pub fn quorum(nodes: u16) -> Quorum {
+pub(crate) fn quorum(nodes: u16) -> Quorum {
     Quorum::of_all(nodes, quorum_size(nodes))
 }
 

@@ -33,10 +33,10 @@ pub struct Digest(pub u64);
 
 impl Digest {
     /// The digest of the null request, a no-op that fills a gap in the log (§4.4).
-    pub const NULL: Digest = Digest(0);
+    pub(crate) const NULL: Digest = Digest(0);
 
     /// Returns the digest of a request, or of the null request for `None`.
-    pub fn of(request: Option<&Request>) -> Digest {
+    pub(crate) fn of(request: Option<&Request>) -> Digest {
         let Some((call, op)) = request.map(Signed::value) else { return Digest::NULL };
         let (kind, key, value) = match *op {
             Op::Read { key } => (1, key, 0),
@@ -62,22 +62,22 @@ pub enum Phase {
 /// The signed content of a pre-prepare, prepare or commit, such as `⟨PRE-PREPARE, v, n, d⟩` (§4.2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Statement {
-    pub phase: Phase,
+    pub(crate) phase: Phase,
     /// The view number, starting at 0.
-    pub view: u64,
+    pub(crate) view: u64,
     /// The sequence number assigned to the request, starting at 1.
-    pub seq: u64,
+    pub(crate) seq: u64,
     /// Digest of the request.
-    pub digest: Digest,
+    pub(crate) digest: Digest,
 }
 
 /// A pre-prepare with its request, which is piggybacked outside the signed part (§4.2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Order {
     /// The pre-prepare, signed by the primary.
-    pub pre_prepare: Signed<Statement>,
+    pub(crate) pre_prepare: Signed<Statement>,
     /// The request, or `None` for the null request.
-    pub request: Option<Request>,
+    pub(crate) request: Option<Request>,
 }
 
 impl Order {
@@ -91,31 +91,31 @@ impl Order {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CheckpointStatement {
     /// Sequence number of the last request reflected in the state.
-    pub seq: u64,
+    pub(crate) seq: u64,
     /// The digest of the state.
-    pub digest: u64,
+    pub(crate) digest: u64,
 }
 
 /// A replica's progress, sent so that peers can retransmit what it is missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Status {
     /// Current view.
-    pub view: u64,
+    pub(crate) view: u64,
     /// Whether the view has started; `false` during a view change.
-    pub active: bool,
+    pub(crate) active: bool,
     /// Sequence number of the last stable checkpoint.
-    pub stable: u64,
+    pub(crate) stable: u64,
     /// Highest sequence number executed, or 0 if the replica knows that its state is corrupt.
-    pub executed: u64,
+    pub(crate) executed: u64,
 }
 
 /// A stable checkpoint, with the state if the receiver needs it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Snapshot {
     /// Proof that the checkpoint is stable.
-    pub proof: Arc<Proof>,
+    pub(crate) proof: Arc<Proof>,
     /// The state at the checkpoint, if the receiver needs it.
-    pub store: Option<Store>,
+    pub(crate) store: Option<Store>,
 }
 
 /// A message between replicas.
@@ -147,7 +147,7 @@ pub enum Message {
 
 impl Message {
     /// Returns the message's kind and key fields, for display.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         match self {
             Message::Request(request) => {
                 let (call, op) = request.value();
@@ -200,83 +200,83 @@ fn statement_summary(kind: &'static MessageKind, statement: &Statement) -> Messa
 }
 
 /// Shortens a digest to three digits for display.
-pub const fn short_digest(digest: u64) -> u64 {
+pub(crate) const fn short_digest(digest: u64) -> u64 {
     digest % 1_000
 }
 
 const STATEMENT_FIELDS: &[&str] = &["view", "seq", "digest"];
 
 /// A forwarded client request.
-pub static REQUEST: MessageKind = MessageKind {
+pub(crate) static REQUEST: MessageKind = MessageKind {
     name: "Request",
     glyph: '▷',
     nature: MessageClass::Request,
     fields: &["client", "serial", "key"],
 };
 /// `PRE-PREPARE`.
-pub static PRE_PREPARE: MessageKind = MessageKind {
+pub(crate) static PRE_PREPARE: MessageKind = MessageKind {
     name: "PrePrepare",
     glyph: '■',
     nature: MessageClass::Request,
     fields: STATEMENT_FIELDS,
 };
-pub static PREPARE: MessageKind = MessageKind {
+pub(crate) static PREPARE: MessageKind = MessageKind {
     name: "Prepare",
     glyph: '□',
     nature: MessageClass::Reply,
     fields: STATEMENT_FIELDS,
 };
-pub static COMMIT: MessageKind = MessageKind {
+pub(crate) static COMMIT: MessageKind = MessageKind {
     name: "Commit",
     glyph: '▣',
     nature: MessageClass::Reply,
     fields: STATEMENT_FIELDS,
 };
-pub static CHECKPOINT: MessageKind = MessageKind {
+pub(crate) static CHECKPOINT: MessageKind = MessageKind {
     name: "Checkpoint",
     glyph: '▬',
     nature: MessageClass::Control,
     fields: &["seq", "digest"],
 };
 /// `VIEW-CHANGE`.
-pub static VIEW_CHANGE: MessageKind = MessageKind {
+pub(crate) static VIEW_CHANGE: MessageKind = MessageKind {
     name: "ViewChange",
     glyph: '◇',
     nature: MessageClass::Control,
     fields: &["view", "stable", "prepared"],
 };
 /// `NEW-VIEW`.
-pub static NEW_VIEW: MessageKind = MessageKind {
+pub(crate) static NEW_VIEW: MessageKind = MessageKind {
     name: "NewView",
     glyph: '◆',
     nature: MessageClass::Control,
     fields: &["view", "changes", "orders"],
 };
-pub static STATUS: MessageKind = MessageKind {
+pub(crate) static STATUS: MessageKind = MessageKind {
     name: "Status",
     glyph: '•',
     nature: MessageClass::Probe,
     fields: &["view", "active", "stable", "executed"],
 };
-pub static DECISION: MessageKind = MessageKind {
+pub(crate) static DECISION: MessageKind = MessageKind {
     name: "Decision",
     glyph: '▤',
     nature: MessageClass::Reply,
     fields: STATEMENT_FIELDS,
 };
-pub static STATE: MessageKind = MessageKind {
+pub(crate) static STATE: MessageKind = MessageKind {
     name: "State",
     glyph: '▦',
     nature: MessageClass::Reply,
     fields: &["seq", "digest", "store"],
 };
 /// A message with an invalid signature.
-pub static GARBLED: MessageKind =
+pub(crate) static GARBLED: MessageKind =
     MessageKind { name: "Garbled", glyph: '×', nature: MessageClass::Control, fields: &[] };
 
 /// Returns the long and short display labels of a message, or `None` to display the message type's
 /// name instead.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "PrePrepare" => (summary.kind.name, "PrePrep"),
         "Checkpoint" => (summary.kind.name, "ckpt"),

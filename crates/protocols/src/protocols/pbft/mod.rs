@@ -124,23 +124,23 @@ use super::common::kv_store::Store;
 use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 
 /// Maximum number of pending requests. Further requests are dropped, and their clients retry.
-pub const WAITING_MAX: usize = 256;
+pub(crate) const WAITING_MAX: usize = 256;
 /// Maximum number of checkpoint messages kept per sender. A replica needs only two: those for the
 /// checkpoints between its low and high watermarks. The limit is higher so that a sender that is
 /// ahead does not evict those two by announcing later checkpoints.
-pub const MARKS_MAX: usize = 4;
+pub(crate) const MARKS_MAX: usize = 4;
 /// Maximum number of times that the view timeout doubles, which caps it at 64 times its initial
 /// value.
 pub const DOUBLINGS_MAX: u32 = 6;
 /// Maximum number of sequence numbers for which a replica resends its pre-prepares and votes each
 /// time the retransmission timer fires, unless later ones are being decided.
-pub const PUSHED_MAX: usize = 16;
+pub(crate) const PUSHED_MAX: usize = 16;
 /// Maximum number of client requests that a backup resends to the primary each time the
 /// retransmission timer fires.
-pub const RELAYED_MAX: usize = 32;
+pub(crate) const RELAYED_MAX: usize = 32;
 /// Maximum number of commit certificates sent to a lagging replica in response to one status
 /// message.
-pub const DECISIONS_MAX: usize = 64;
+pub(crate) const DECISIONS_MAX: usize = 64;
 /// How many checkpoint intervals past its last stable checkpoint a replica accepts sequence
 /// numbers. With two, replicas keep ordering requests while the next checkpoint becomes stable
 /// (§4.2).
@@ -155,9 +155,9 @@ pub struct PbftSpec {
     pub view_timeout: Span,
     /// Retransmission interval: how long a replica lets a request wait before it resends its
     /// messages and requests what it is missing. Should be well below the view timeout.
-    pub complete_every: Span,
+    pub(crate) complete_every: Span,
     /// Number of requests between checkpoints, 4 to 1,000. The paper's example uses 100 (§4.3).
-    pub checkpoint_every: u64,
+    pub(crate) checkpoint_every: u64,
 }
 
 /// Catalogue entry for PBFT: its description, fault tolerance and checked properties.
@@ -226,7 +226,7 @@ impl PbftSpec {
     ///
     /// # Errors
     /// Fails if a setting is out of range, or `complete_every` is not less than `view_timeout`.
-    pub fn check(&self) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self) -> Result<(), InvalidSetting> {
         super::check_timer("view_timeout", self.view_timeout)?;
         super::check_timer("complete_every", self.complete_every)?;
         super::check_range("checkpoint_every", self.checkpoint_every, 4..=1_000)?;
@@ -254,9 +254,9 @@ impl Default for PbftSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Pbft {
     /// Number of replicas, at least 1.
-    pub nodes: u16,
+    pub(crate) nodes: u16,
     /// Timeouts and checkpoint interval.
-    pub spec: PbftSpec,
+    pub(crate) spec: PbftSpec,
 }
 
 /// A replica's timers.
@@ -276,14 +276,14 @@ impl Pbft {
     }
 
     /// Returns the initial checkpoint, which needs no signatures.
-    pub fn genesis(&self) -> Proof {
+    pub(crate) fn genesis() -> Proof {
         let checkpoint = CheckpointStatement { seq: 0, digest: Store::default().digest() };
         Proof { checkpoint, signed: Vec::new() }
     }
 
     /// Returns how many sequence numbers beyond its last stable checkpoint a replica accepts (L in
     /// §4.2).
-    pub const fn window(&self) -> u64 {
+    pub(crate) const fn window(&self) -> u64 {
         self.spec.checkpoint_every * CHECKPOINTS_AHEAD
     }
 
@@ -297,7 +297,7 @@ impl Pbft {
     /// Builds the state of a booting replica from its disk. The stored checkpoint is used only if
     /// it matches its digest.
     fn state_from_disk(&self, me: u16, disk: Option<&Stable>) -> State {
-        let genesis = self.genesis();
+        let genesis = Pbft::genesis();
         let mut state = State::new(me, &genesis);
         let Some(disk) = disk else { return state };
 

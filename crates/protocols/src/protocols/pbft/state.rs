@@ -25,9 +25,9 @@ use crate::protocols::common::own_vote::OwnVote;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Checkpoint {
     /// Sequence number and digest of the snapshot.
-    pub statement: CheckpointStatement,
+    pub(crate) statement: CheckpointStatement,
     /// The key-value store as of the checkpoint.
-    pub store: Store,
+    pub(crate) store: Store,
 }
 
 impl Checkpoint {
@@ -40,7 +40,7 @@ impl Checkpoint {
 
 /// Persistent state for one sequence number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct DurableSlot {
+pub(crate) struct DurableSlot {
     /// The latest accepted pre-prepare. If the replica executed a request that it had not voted
     /// for, this holds that request with the replica's commit instead.
     pub order: Option<Order>,
@@ -78,18 +78,18 @@ impl DurableSlot {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// Current view.
-    pub view: u64,
+    pub(crate) view: u64,
     /// Whether a view change is in progress, meaning that `view` has not started yet.
-    pub is_changing_view: bool,
+    pub(crate) is_changing_view: bool,
     /// The most recent new-view message.
-    pub new_view: Option<Arc<Signed<NewView>>>,
+    pub(crate) new_view: Option<Arc<Signed<NewView>>>,
     /// Proof of the last stable checkpoint.
-    pub proof: Option<Arc<Proof>>,
+    pub(crate) proof: Option<Arc<Proof>>,
     /// This replica's latest snapshot of the store at a stable checkpoint. It may be older than
     /// `proof` if the replica is lagging.
-    pub checkpoint: Checkpoint,
+    pub(crate) checkpoint: Checkpoint,
     /// Persistent state for each sequence number after `checkpoint`.
-    pub slots: OrdMap<u64, DurableSlot>,
+    pub(crate) slots: OrdMap<u64, DurableSlot>,
 }
 
 impl Stable {}
@@ -113,7 +113,7 @@ pub enum Delta {
 
 impl Delta {
     /// Applies the write to `stable`.
-    pub fn persist(&self, stable: &mut Stable) {
+    pub(crate) fn persist(&self, stable: &mut Stable) {
         match self {
             Delta::Leave(view) => {
                 stable.view = *view;
@@ -167,15 +167,15 @@ pub struct SlotMessages {
     /// The latest signed pre-prepare, prepare and commit from each replica, including this one,
     /// keyed by phase and signer. If a replica sends two messages for the same phase and view, only
     /// the first is kept.
-    pub signed_votes: BTreeMap<(Phase, u16), Signed<Statement>>,
+    pub(crate) signed_votes: BTreeMap<(Phase, u16), Signed<Statement>>,
     /// The requests that the pre-prepares refer to, by digest.
-    pub requests: BTreeMap<Digest, Request>,
+    pub(crate) requests: BTreeMap<Digest, Request>,
     /// The most recent proof that a quorum prepared a request at this sequence number.
-    pub prepared: Option<Arc<Prepared>>,
+    pub(crate) prepared: Option<Arc<Prepared>>,
     /// The commit certificate, which fixes the request at this sequence number in all later views.
     pub decided: Option<Arc<Decision>>,
     /// Whether a prepare that conflicts with the pre-prepare has already been reported.
-    pub conflict_reported: bool,
+    pub(crate) conflict_reported: bool,
     /// The disk write that must be durable before this replica counts its own commit.
     pub(super) awaited_write: Option<WriteId>,
 }
@@ -203,7 +203,7 @@ impl Slot {
     /// Stores a pre-prepare, prepare or commit from replica `signer`, and returns whether it was
     /// stored. One message is kept per replica and phase, and only a message from a later view
     /// replaces it.
-    pub fn put(&mut self, signer: u16, statement: Signed<Statement>) -> bool {
+    pub(crate) fn put(&mut self, signer: u16, statement: Signed<Statement>) -> bool {
         match self.signed_votes.entry((statement.value().phase, signer)) {
             Entry::Occupied(stored) if stored.get().value().view >= statement.value().view => false,
             entry => {
@@ -214,7 +214,7 @@ impl Slot {
     }
 
     /// Iterates over the signed messages for `phase` and their signers, sorted by signer.
-    pub fn phase(&self, phase: Phase) -> impl Iterator<Item = (u16, &Signed<Statement>)> {
+    pub(crate) fn phase(&self, phase: Phase) -> impl Iterator<Item = (u16, &Signed<Statement>)> {
         let range = (phase, 0)..=(phase, u16::MAX);
         self.signed_votes.range(range).map(|((_, signer), statement)| (*signer, statement))
     }
@@ -222,7 +222,7 @@ impl Slot {
 
 /// A request that is waiting to be executed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Waiting {
+pub(crate) struct Waiting {
     /// The signed client request.
     pub request: Request,
     /// Counter value that orders pending requests by arrival. Lower is older.
@@ -235,7 +235,7 @@ pub struct Waiting {
 
 /// The event that the view timer is waiting for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Watch {
+pub(crate) enum Watch {
     /// The timer is not armed.
     #[default]
     Nothing,
@@ -251,72 +251,72 @@ pub enum Watch {
 #[expect(clippy::struct_excessive_bools, reason = "each is a phase that the replica is in")]
 pub struct State {
     /// This replica's ID.
-    pub me: u16,
+    pub(crate) me: u16,
     pub(super) own_vote: OwnVote,
 
     // In-memory copy of the state that is on disk or being written to it.
     /// Current view.
     pub view: u64,
     /// Whether the view has started; `false` during a view change.
-    pub active: bool,
+    pub(crate) active: bool,
     /// The most recent new-view message; `None` in view 0.
-    pub new_view: Option<Arc<Signed<NewView>>>,
+    pub(crate) new_view: Option<Arc<Signed<NewView>>>,
     /// Proof of the last stable checkpoint. The checkpoint's sequence number is the low watermark:
     /// the replica accepts messages only for higher sequence numbers.
-    pub stable: Arc<Proof>,
+    pub(crate) stable: Arc<Proof>,
     /// State for each sequence number after the last stable checkpoint, up to the high watermark.
     pub slots: OrdMap<u64, Slot>,
 
     // The replicated key-value store and its checkpoints.
     /// Highest sequence number executed.
-    pub executed: u64,
+    pub(crate) executed: u64,
     /// The key-value store to which committed requests are applied.
-    pub store: Store,
+    pub(crate) store: Store,
     /// Local snapshots, from the last stable checkpoint onward. Those beyond `executed` were
     /// rebuilt from the log after a restart.
-    pub checkpoints: OrdMap<u64, Checkpoint>,
+    pub(crate) checkpoints: OrdMap<u64, Checkpoint>,
     /// Checkpoint messages from each replica, oldest first.
-    pub checkpoint_messages: BTreeMap<u16, Vec<Signed<CheckpointStatement>>>,
+    pub(crate) checkpoint_messages: BTreeMap<u16, Vec<Signed<CheckpointStatement>>>,
     /// Whether this replica's state is known to be corrupt, because its checkpoint digest differs
     /// from the one that a quorum signed.
-    pub diverged: bool,
+    pub(crate) diverged: bool,
 
     // Pending client requests.
     /// Requests received but not yet executed, by `CallId::key`.
-    pub waiting: BTreeMap<u64, Waiting>,
+    pub(crate) waiting: BTreeMap<u64, Waiting>,
     /// Number of requests added to `waiting` so far.
-    pub arrivals: u64,
+    pub(crate) arrivals: u64,
     /// The last sequence number that this replica assigned as primary.
-    pub last_assigned: u64,
+    pub(crate) last_assigned: u64,
 
     // View change state.
     /// The latest view-change message from each replica, including this one.
-    pub changes: BTreeMap<u16, Arc<Signed<ViewChange>>>,
+    pub(crate) changes: BTreeMap<u16, Arc<Signed<ViewChange>>>,
     /// Number of view changes since a request was last executed. Each one after the first doubles
     /// the view timeout.
-    pub failed_view_changes: u32,
+    pub(crate) failed_view_changes: u32,
     /// The event that the view timer is waiting for.
-    pub watch: Watch,
+    pub(crate) watch: Watch,
     /// Primaries that this replica suspects because its view timer expired. Cleared when a new view
     /// starts.
-    pub suspected: BTreeSet<Address>,
+    pub(crate) suspected: BTreeSet<Address>,
 
     // Retransmission and catch-up state.
     /// Whether the retransmission timer is armed.
-    pub is_retransmission_armed: bool,
+    pub(crate) is_retransmission_armed: bool,
     /// The highest sequence number executed when the retransmission timer was last armed. Used to
     /// detect a lack of progress.
-    pub executed_then: u64,
+    pub(crate) executed_then: u64,
     /// Whether the replica may be lagging, because it has just restarted or received catch-up data.
-    pub behind: bool,
+    pub(crate) behind: bool,
     /// Replicas that appear to be ahead of this one, because they sent messages for sequence
     /// numbers above its high watermark. Cleared whenever this replica executes a request.
-    pub ahead: BTreeSet<u16>,
+    pub(crate) ahead: BTreeSet<u16>,
 }
 
 impl State {
     /// Creates the state of a replica on first boot, starting from the `genesis` checkpoint.
-    pub fn new(me: u16, genesis: &Proof) -> State {
+    pub(crate) fn new(me: u16, genesis: &Proof) -> State {
         let checkpoint = Checkpoint { statement: genesis.checkpoint, store: Store::default() };
         State {
             me,
@@ -346,7 +346,7 @@ impl State {
     }
 
     /// Returns the low watermark, which is the sequence number of the last stable checkpoint.
-    pub fn low_watermark(&self) -> u64 {
+    pub(crate) fn low_watermark(&self) -> u64 {
         self.stable.checkpoint.seq
     }
 
@@ -383,7 +383,7 @@ impl State {
     }
 
     /// Returns the ID of the oldest pending request, packed into an integer by `CallId::key`.
-    pub fn oldest(&self) -> Option<u64> {
+    pub(crate) fn oldest(&self) -> Option<u64> {
         self.waiting.iter().min_by_key(|(_, waiting)| waiting.arrival).map(|(key, _)| *key)
     }
 }

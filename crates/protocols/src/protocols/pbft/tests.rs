@@ -65,7 +65,7 @@ fn certificate(view: u64, seq: u64, serial: u32, by: &[u16]) -> Arc<Prepared> {
 }
 
 fn change(by: u16, view: u64, prepared: Vec<Arc<Prepared>>) -> Arc<Signed<ViewChange>> {
-    let stable = Arc::new(four().genesis());
+    let stable = Arc::new(Pbft::genesis());
     Arc::new(sign(by, ViewChange { view, stable, prepared }))
 }
 

@@ -15,7 +15,7 @@ use crate::protocols::common::topic::Topic;
 use crate::protocols::facts::{Facts, RefusedWrite, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Purpose};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Member, Role::Participant],
     diagram: super::diagram::diagram,
     refused_write: RefusedWrite::Correct,

@@ -6,11 +6,11 @@ use faultlab_sim::Span;
 use faultlab_sim::collections::ChunkedList;
 
 /// Intervals are capped at this value, so that the sums cannot overflow.
-pub const INTERVAL_MAX: Span = Span::secs(3_600);
+pub(crate) const INTERVAL_MAX: Span = Span::secs(3_600);
 
 /// The most recent heartbeat intervals of one peer. Clones share unchanged data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Window {
+pub(crate) struct Window {
     intervals: ChunkedList<u64>,
     sum: u64,
     sum_of_squares: u128,
@@ -19,7 +19,7 @@ pub struct Window {
 impl Window {
     /// Creates a window seeded with two samples, at `interval` ± 25%, so that φ is defined before
     /// the first heartbeat.
-    pub fn expecting(interval: Span) -> Window {
+    pub(crate) fn expecting(interval: Span) -> Window {
         let mut window = Window::default();
         let quarter = interval.0 / 4;
         window.push(Span(interval.0 - quarter), 2);
@@ -28,7 +28,7 @@ impl Window {
     }
 
     /// Adds an interval, and evicts the oldest ones beyond `capacity`.
-    pub fn push(&mut self, interval: Span, capacity: u16) {
+    pub(crate) fn push(&mut self, interval: Span, capacity: u16) {
         let interval = interval.min(INTERVAL_MAX).0;
         self.intervals.push(interval);
         self.sum += interval;
@@ -45,21 +45,21 @@ impl Window {
         }
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.intervals.len()
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.intervals.is_empty()
     }
 
     /// Returns the mean heartbeat interval in microseconds, or zero if the window is empty.
-    pub fn mean_us(&self) -> f64 {
+    pub(crate) fn mean_us(&self) -> f64 {
         if self.is_empty() { 0.0 } else { self.sum as f64 / self.len() as f64 }
     }
 
     /// Returns the population standard deviation in microseconds.
-    pub fn deviation_us(&self) -> f64 {
+    pub(crate) fn deviation_us(&self) -> f64 {
         let count = self.len() as u128;
         if count == 0 {
             return 0.0;

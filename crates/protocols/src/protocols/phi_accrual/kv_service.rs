@@ -6,7 +6,7 @@ use imbl::OrdMap;
 use super::{PhiAccrual, State};
 
 /// Maximum number of keys per node. Writes that would add more are rejected.
-pub const KEYS_MAX: usize = 10_000;
+pub(crate) const KEYS_MAX: usize = 10_000;
 
 /// A node's keys and values, which it keeps on its disk too.
 pub type Stable = OrdMap<u64, u64>;

@@ -20,7 +20,7 @@ pub(super) struct LocalPause {
 }
 
 impl LocalPause {
-    pub const fn new(now: Instant) -> LocalPause {
+    pub(crate) const fn new(now: Instant) -> LocalPause {
         LocalPause { last_evaluation: now, grace_ends: now }
     }
 
@@ -29,7 +29,7 @@ impl LocalPause {
     ///
     /// Cassandra polls every second, but here `poll_interval` can exceed `LOCAL_PAUSE_MAX`. A gap
     /// must therefore also exceed two polling intervals, or every poll would count as a pause.
-    pub fn note_evaluation(&mut self, now: Instant, poll_interval: Span) {
+    pub(crate) fn note_evaluation(&mut self, now: Instant, poll_interval: Span) {
         let gap = now.since(self.last_evaluation);
         self.last_evaluation = now;
         if gap > LOCAL_PAUSE_MAX.max(poll_interval + poll_interval) {
@@ -38,7 +38,7 @@ impl LocalPause {
     }
 
     /// Returns the remainder of the grace period, during which no new suspicion starts, or zero.
-    pub fn grace_left(&self, now: Instant) -> Span {
+    pub(crate) fn grace_left(&self, now: Instant) -> Span {
         self.grace_ends.since(now)
     }
 }

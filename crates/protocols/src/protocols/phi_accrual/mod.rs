@@ -100,11 +100,11 @@ use super::{Entry, InvalidSetting, ProtocolSpec, TIMER_MAX, check_range};
 use crate::protocols::message_facts::Label;
 
 /// Maximum number of intervals in a window.
-pub const WINDOW_MAX: u16 = 10_000;
+pub(crate) const WINDOW_MAX: u16 = 10_000;
 /// What a Byzantine node adds to a heartbeat's sequence number.
 const FORGED_NUMBER_OFFSET: u64 = 1 << 32;
 
-pub static HEARTBEAT: MessageKind = MessageKind {
+pub(crate) static HEARTBEAT: MessageKind = MessageKind {
     name: "Heartbeat",
     glyph: '♡',
     nature: MessageClass::Probe,
@@ -203,7 +203,7 @@ impl PhiSpec {
     ///
     /// # Errors
     /// Fails if a setting is out of range, or `monitors` has a duplicate or unknown node.
-    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         super::check_timer_range("heartbeat", &self.heartbeat)?;
         super::check_timer("look", self.poll_interval)?;
         if let Detector::Fixed(timeout) = self.detector {
@@ -234,7 +234,7 @@ impl PhiSpec {
     }
 
     /// Returns the parameters that determine when a peer is suspected.
-    pub const fn judge(&self) -> DetectorSettings {
+    pub(crate) const fn judge(&self) -> DetectorSettings {
         DetectorSettings {
             detector: self.detector,
             threshold: self.threshold,
@@ -244,7 +244,7 @@ impl PhiSpec {
     }
 
     /// Returns whether `node` monitors its peers.
-    pub fn watches(&self, node: Address) -> bool {
+    pub(crate) fn watches(&self, node: Address) -> bool {
         self.monitors.is_empty() || self.monitors.contains(&node)
     }
 
@@ -287,10 +287,10 @@ pub struct PhiAccrual {
 pub struct Heartbeat {
     /// The heartbeat's sequence number, which starts at 1 each time the sender boots. Used to
     /// detect duplicated and reordered heartbeats.
-    pub number: u64,
+    pub(crate) number: u64,
     /// Identifies the sender's current boot, so that receivers can detect a restart. It is the
     /// reading of the sender's monotonic clock at boot, so it grows with each restart.
-    pub incarnation: u64,
+    pub(crate) incarnation: u64,
 }
 
 /// A node's timers.
@@ -326,7 +326,7 @@ impl ClockReading {
 
 /// Detector state for one peer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Peer {
+pub(crate) struct Peer {
     window: Window,
     last_heartbeat_at: ClockReading,
     /// The last heartbeat received, if any.
@@ -353,12 +353,12 @@ pub struct State {
 
 impl State {
     /// Returns the detector state for a peer, if this node monitors it.
-    pub fn peer(&self, node: u16) -> Option<&Peer> {
+    pub(crate) fn peer(&self, node: u16) -> Option<&Peer> {
         self.peers.get(usize::from(node).checked_sub(1)?)?.as_ref()
     }
 
     /// Returns the suspected peers.
-    pub fn suspects(&self) -> impl Iterator<Item = Address> + '_ {
+    pub(crate) fn suspects(&self) -> impl Iterator<Item = Address> + '_ {
         self.monitored_peers()
             .filter(|(_, peer)| peer.suspected)
             .map(|(node, _)| Address::Node(node))
@@ -514,6 +514,6 @@ impl Protocol for PhiAccrual {
 
 /// Returns the long and short labels that the UI shows for a message, or `None` to use the name of
 /// its kind.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     (summary.kind.name == "Heartbeat").then_some(("heartbeat", "heartbeat"))
 }

@@ -28,7 +28,7 @@ pub(super) enum Arrival {
 }
 
 impl Arrival {
-    pub fn of(beat: Heartbeat, last: Option<Heartbeat>) -> Arrival {
+    pub(crate) fn of(beat: Heartbeat, last: Option<Heartbeat>) -> Arrival {
         let Some(last) = last else { return Arrival::First };
         let boot_id = beat.incarnation;
         let last_boot_id = last.incarnation;

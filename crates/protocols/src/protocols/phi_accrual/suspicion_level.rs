@@ -22,7 +22,7 @@ pub struct Level(u32);
 impl Level {
     /// The maximum suspicion level, φ = 1,000. Beyond it, the probability that φ stands for (10^-φ)
     /// is too small to represent.
-    pub const HIGHEST: Level = Level(1_000_000);
+    pub(crate) const HIGHEST: Level = Level(1_000_000);
 
     /// Creates a level from thousandths, capped at [`Level::HIGHEST`].
     pub const fn thousandths(n: u32) -> Level {
@@ -30,7 +30,7 @@ impl Level {
     }
 
     /// Returns the level in thousandths.
-    pub const fn as_thousandths(self) -> u32 {
+    pub(crate) const fn as_thousandths(self) -> u32 {
         self.0
     }
 
@@ -90,7 +90,7 @@ pub enum Detector {
 
 impl Detector {
     /// Returns the display name of the formula.
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Detector::Normal => "normal",
             Detector::Akka => "Akka's logistic",
@@ -102,7 +102,7 @@ impl Detector {
 
 /// The parameters that determine when a peer is suspected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct DetectorSettings {
+pub(crate) struct DetectorSettings {
     /// The formula for φ.
     pub detector: Detector,
     /// The level at which a peer is suspected.
@@ -126,7 +126,7 @@ const SECANT_TOLERANCE_US: f64 = 100.0;
 
 impl DetectorSettings {
     /// Returns the unrounded φ after `silence` without a heartbeat.
-    pub fn exact(&self, silence: Span, window: &Window) -> f64 {
+    pub(crate) fn exact(&self, silence: Span, window: &Window) -> f64 {
         let silence_us = silence.0 as f64;
         match self.detector {
             Detector::Normal => normal_phi(self.z_score(silence_us, window)),
@@ -142,18 +142,18 @@ impl DetectorSettings {
     }
 
     /// Returns φ after `silence` without a heartbeat.
-    pub fn level(&self, silence: Span, window: &Window) -> Level {
+    pub(crate) fn level(&self, silence: Span, window: &Window) -> Level {
         Level::from_phi(self.exact(silence, window))
     }
 
     /// Returns whether a peer is suspected after `silence` without a heartbeat.
-    pub fn suspects(&self, silence: Span, window: &Window) -> bool {
+    pub(crate) fn suspects(&self, silence: Span, window: &Window) -> bool {
         silence >= SILENCE_MAX || self.level(silence, window) >= self.threshold
     }
 
     /// Returns the effective timeout: the shortest time without a heartbeat after which the peer is
     /// suspected, to the microsecond.
-    pub fn effective_timeout(&self, window: &Window) -> Span {
+    pub(crate) fn effective_timeout(&self, window: &Window) -> Span {
         if let Detector::Fixed(timeout) = self.detector {
             return timeout;
         }

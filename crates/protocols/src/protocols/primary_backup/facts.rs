@@ -18,7 +18,7 @@ use crate::protocols::facts::{
 };
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Primary, Role::Backup, Role::Member],
     diagram: super::diagram::diagram,
     leadership: Leadership::Stable,
@@ -61,7 +61,7 @@ fn topic(record: &Record) -> Option<Topic> {
 /// no replica stays primary without it.
 ///
 /// `switches` has the current values of the settings that the user can change during a run.
-pub fn quorum(spec: &PrimaryBackupSpec, nodes: u16, switches: &Switches) -> Quorum {
+pub(crate) fn quorum(spec: &PrimaryBackupSpec, nodes: u16, switches: &Switches) -> Quorum {
     let voters: Vec<_> = (1..=nodes).map(Address::Node).filter(|node| *node != spec.lock).collect();
     let majority = replica_majority(nodes);
     // A write needs a majority with synchronous replication (`copy_first`), and only the primary

@@ -14,9 +14,9 @@ use crate::protocols::message_facts::Label;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Version {
     /// Epoch of the primary that produced the snapshot.
-    pub epoch: u64,
+    pub(crate) epoch: u64,
     /// Sequence number of the snapshot within its epoch.
-    pub number: u64,
+    pub(crate) number: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -100,7 +100,7 @@ pub enum Message {
 impl Message {
     /// Returns the message's kind and key fields, for display.
     /// The four numbers are the values of the kind's `fields`, padded with zeros.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         match self {
             Message::Acquire { .. } => MessageSummary::new(&ACQUIRE, [0; 4]),
             Message::Renew { epoch, .. } => MessageSummary::new(&RENEW, [*epoch, 0, 0, 0]),
@@ -143,22 +143,24 @@ const fn kind(
     MessageKind { name, glyph, nature: class, fields }
 }
 
-pub static ACQUIRE: MessageKind = kind("Acquire", '◇', MessageClass::Probe, &[]);
-pub static RENEW: MessageKind = kind("Renew", '•', MessageClass::Probe, EPOCH_FIELDS);
-pub static GRANTED: MessageKind = kind("Granted", '◆', MessageClass::Control, EPOCH_FIELDS);
-pub static DENIED: MessageKind = kind("Denied", '×', MessageClass::Control, &["epoch", "holder"]);
-pub static FENCE: MessageKind = kind("Fence", '△', MessageClass::Control, EPOCH_FIELDS);
-pub static COPY: MessageKind =
+pub(crate) static ACQUIRE: MessageKind = kind("Acquire", '◇', MessageClass::Probe, &[]);
+pub(crate) static RENEW: MessageKind = kind("Renew", '•', MessageClass::Probe, EPOCH_FIELDS);
+pub(crate) static GRANTED: MessageKind = kind("Granted", '◆', MessageClass::Control, EPOCH_FIELDS);
+pub(crate) static DENIED: MessageKind =
+    kind("Denied", '×', MessageClass::Control, &["epoch", "holder"]);
+pub(crate) static FENCE: MessageKind = kind("Fence", '△', MessageClass::Control, EPOCH_FIELDS);
+pub(crate) static COPY: MessageKind =
     kind("Copy", '▲', MessageClass::Reply, &["epoch", "copy_epoch", "copy_number"]);
-pub static UPDATE: MessageKind = kind("Update", '■', MessageClass::Request, VERSION_FIELDS);
-pub static ACK: MessageKind = kind("Ack", '□', MessageClass::Reply, VERSION_FIELDS);
-pub static CONFIRM: MessageKind = kind("Confirm", '?', MessageClass::Request, ROUND_FIELDS);
-pub static CONFIRMED: MessageKind = kind("Confirmed", '!', MessageClass::Reply, ROUND_FIELDS);
-pub static CLOSED: MessageKind = kind("Closed", '⊘', MessageClass::Reply, EPOCH_FIELDS);
+pub(crate) static UPDATE: MessageKind = kind("Update", '■', MessageClass::Request, VERSION_FIELDS);
+pub(crate) static ACK: MessageKind = kind("Ack", '□', MessageClass::Reply, VERSION_FIELDS);
+pub(crate) static CONFIRM: MessageKind = kind("Confirm", '?', MessageClass::Request, ROUND_FIELDS);
+pub(crate) static CONFIRMED: MessageKind =
+    kind("Confirmed", '!', MessageClass::Reply, ROUND_FIELDS);
+pub(crate) static CLOSED: MessageKind = kind("Closed", '⊘', MessageClass::Reply, EPOCH_FIELDS);
 
 /// Returns the long and short labels that the UI shows for a message, or `None` to use the name of
 /// its kind.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Ack" => ("ack", "ack"),
         "Confirmed" => ("Confirm ack", "ack"),

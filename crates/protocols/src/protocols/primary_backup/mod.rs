@@ -87,9 +87,9 @@ use crate::protocols::common::vote_set::majority;
 
 /// Maximum number of writes in flight on a primary. Further writes are dropped, and their clients
 /// retry.
-pub const PENDING_MAX: usize = 4_096;
+pub(crate) const PENDING_MAX: usize = 4_096;
 /// Maximum number of reads waiting for confirmation. Further reads are dropped.
-pub const READS_MAX: usize = 4_096;
+pub(crate) const READS_MAX: usize = 4_096;
 
 /// Configuration of a lock server and its replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -104,32 +104,32 @@ pub struct PrimaryBackupSpec {
     /// This is how far the clocks may safely drift apart during one lease.
     pub margin: Span,
     /// Interval at which the holder renews the lease. Should be well below `lease`.
-    pub renew: Span,
+    pub(crate) renew: Span,
     /// Interval at which backups try to acquire the lease.
     pub poll: SpanRange,
     /// How long the primary waits for acks before it resends its state.
     pub resend: SpanRange,
     /// Whether replicas reject messages from fenced epochs.
-    pub fencing: bool,
+    pub(crate) fencing: bool,
     /// Whether a new primary catches up from a majority before it serves.
-    pub catch_up: bool,
+    pub(crate) catch_up: bool,
     /// Whether the primary checks its lease against its clock before each request. Otherwise it
     /// serves until the lease timer fires.
-    pub check_lease: bool,
+    pub(crate) check_lease: bool,
     /// Whether the primary serves reads locally. Otherwise a majority confirms its epoch for each
     /// read.
-    pub lease_reads: bool,
+    pub(crate) lease_reads: bool,
     /// Whether retried writes are deduplicated.
     pub idempotency: bool,
     /// Synchronous replication: whether a write is acknowledged only once a majority has it.
     /// Otherwise it is acknowledged once the primary has it, and replicated asynchronously.
     #[serde(skip_serializing_if = "is_on")]
     #[serde(alias = "copy_first")]
-    pub synchronous_replication: bool,
+    pub(crate) synchronous_replication: bool,
     /// Semi-synchronous replication: whether a write is acknowledged only once one backup has it.
     /// Applies only if synchronous replication (`synchronous_replication`) is off.
     #[serde(skip_serializing_if = "is_off")]
-    pub semi_sync: bool,
+    pub(crate) semi_sync: bool,
 }
 
 /// The optional primary-backup settings, as (default, description) pairs. The default is written as
@@ -229,7 +229,7 @@ impl PrimaryBackupSpec {
     ///
     /// # Errors
     /// Fails if a setting is out of range, or `renew` is not less than `lease`.
-    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         require_cluster_node("lock", self.lock, nodes)?;
         super::check_timer("lease", self.lease)?;
         super::check_timer("renew", self.renew)?;
@@ -253,8 +253,8 @@ impl PrimaryBackupSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PrimaryBackup {
     /// Number of nodes, including the lock server.
-    pub nodes: u16,
-    pub spec: PrimaryBackupSpec,
+    pub(crate) nodes: u16,
+    pub(crate) spec: PrimaryBackupSpec,
 }
 
 /// A node's timers.
@@ -274,13 +274,13 @@ pub enum Timer {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// The latest epoch (lease number) granted. Used only by the lock server.
-    pub granted: u64,
+    pub(crate) granted: u64,
     /// The highest epoch that this replica has seen. It rejects messages from lower ones.
-    pub fence: u64,
+    pub(crate) fence: u64,
     /// The version of this replica's data in `store`.
-    pub version: Version,
+    pub(crate) version: Version,
     /// This replica's key-value data.
-    pub store: Store,
+    pub(crate) store: Store,
 }
 
 /// A write to persistent state.
@@ -296,31 +296,32 @@ pub enum Delta {
 
 /// Volatile state of a node, lost on a crash.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[expect(clippy::struct_field_names, reason = "`primary` is the node that has the role")]
 pub struct State {
     /// This node's ID.
-    pub me: u16,
+    pub(crate) me: u16,
 
     // State used only by the lock server.
     /// The latest epoch (lease number) that the lock server has granted.
-    pub granted: u64,
+    pub(crate) granted: u64,
     /// The current lease holder.
-    pub holder: Option<Address>,
+    pub(crate) holder: Option<Address>,
     /// Whether the lock server has just restarted and is waiting for any earlier lease to expire.
-    pub awaits_old_lease: bool,
+    pub(crate) awaits_old_lease: bool,
 
     // State used only by replicas.
     /// The highest epoch that this replica has seen. With fencing, it rejects messages from lower
     /// ones.
-    pub fence: u64,
+    pub(crate) fence: u64,
     /// Version of `store`.
-    pub version: Version,
+    pub(crate) version: Version,
     /// The replicated data.
-    pub store: Store,
+    pub(crate) store: Store,
     /// The last known primary.
-    pub primary: Option<Address>,
+    pub(crate) primary: Option<Address>,
 
     /// Primary state; `None` unless this node is the primary.
-    pub primary_state: Option<PrimaryState>,
+    pub(crate) primary_state: Option<PrimaryState>,
 }
 
 /// Context for handling one event.

@@ -26,7 +26,7 @@ use crate::protocols::common::kv_store::{Applied, Command, Store};
 
 /// A snapshot of the primary's data that too few replicas have acknowledged for it to be committed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Pending {
+pub(crate) struct Pending {
     /// Sequence number of this snapshot within the primary's epoch.
     pub number: u64,
     /// The client write that produced this snapshot, or `None` for the snapshot with which the
@@ -38,7 +38,7 @@ pub struct Pending {
 
 /// A read that is waiting for a majority to confirm the primary's epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct WaitingRead {
+pub(crate) struct WaitingRead {
     /// The ID of the client's read request.
     pub call: CallId,
     pub key: u64,
@@ -49,7 +49,7 @@ pub struct WaitingRead {
 
 /// State of a primary for one epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct PrimaryState {
+pub(crate) struct PrimaryState {
     /// Epoch of the lease.
     pub epoch: u64,
     /// Lease expiry, on the local clock.

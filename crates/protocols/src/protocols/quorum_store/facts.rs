@@ -16,7 +16,7 @@ use crate::protocols::common::moment::Moment;
 use crate::protocols::facts::{Facts, Notice, Quorum, Sign, Switches, has_kind, switch_value};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Member],
     diagram: super::diagram::diagram,
     notices,
@@ -34,7 +34,7 @@ pub static FACTS: Facts = Facts {
 /// queries the versions, or a read that writes its result back, needs the larger of R and W.
 ///
 /// `switches` has the current values of the settings that the user can change during a run.
-pub fn quorum(spec: &QuorumSpec, nodes: u16, switches: &Switches) -> Quorum {
+pub(crate) fn quorum(spec: &QuorumSpec, nodes: u16, switches: &Switches) -> Quorum {
     let read = usize::from(spec.read_size(nodes));
     let write = usize::from(spec.write_size(nodes));
     let reads_first = switch_value(switches, "ask_first", spec.version_query);

@@ -13,43 +13,43 @@ use super::replica_store::{Version, VersionedValue};
 use crate::protocols::message_facts::Label;
 
 /// `Get`, a read request to a replica.
-pub static ASK: MessageKind =
+pub(crate) static ASK: MessageKind =
     MessageKind { name: "Ask", glyph: '?', nature: MessageClass::Request, fields: &["key"] };
 /// `GetReply`, the response to `Get`.
-pub static TELL: MessageKind = MessageKind {
+pub(crate) static TELL: MessageKind = MessageKind {
     name: "Tell",
     glyph: '=',
     nature: MessageClass::Reply,
     fields: &["key", "value", "stamp", "by"],
 };
 /// `Put`, a write request to a replica.
-pub static PUT: MessageKind = MessageKind {
+pub(crate) static PUT: MessageKind = MessageKind {
     name: "Put",
     glyph: '+',
     nature: MessageClass::Request,
     fields: &["key", "value", "stamp", "by"],
 };
 /// A `Put` that repairs a stale replica.
-pub static REPAIR: MessageKind = MessageKind {
+pub(crate) static REPAIR: MessageKind = MessageKind {
     name: "Repair",
     glyph: '+',
     nature: MessageClass::Request,
     fields: &["key", "value", "stamp", "by"],
 };
 /// `PutAck`, the ack of a `Put`.
-pub static KEPT: MessageKind =
+pub(crate) static KEPT: MessageKind =
     MessageKind {
         name: "Kept", glyph: '✓', nature: MessageClass::Reply, fields: &["stamp", "by"]
     };
 /// `Digest`, which starts an anti-entropy exchange.
-pub static DIGEST: MessageKind = MessageKind {
+pub(crate) static DIGEST: MessageKind = MessageKind {
     name: "Digest",
     glyph: '#',
     nature: MessageClass::Control,
     fields: &["keys", "from"],
 };
 /// `Differences`, the response to `Digest`.
-pub static DIFFERENCES: MessageKind = MessageKind {
+pub(crate) static DIFFERENCES: MessageKind = MessageKind {
     name: "Differences",
     glyph: '≠',
     nature: MessageClass::Control,
@@ -158,7 +158,7 @@ fn value_fields(key: u64, versioned: &VersionedValue) -> [u64; 4] {
 
 /// Returns the long and short labels that the UI shows for a message, or `None` to use the name of
 /// its kind.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Kept" => ("ack", "ack"),
         "Ask" => ("Get", "Get"),

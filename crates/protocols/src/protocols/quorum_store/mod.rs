@@ -89,7 +89,7 @@ use crate::protocols::common::vote_set::majority;
 
 /// Maximum number of requests that a node coordinates at once. Further requests are dropped, and
 /// their clients retry.
-pub const PENDING_MAX: usize = 4_096;
+pub(crate) const PENDING_MAX: usize = 4_096;
 /// Maximum number of keys in one anti-entropy exchange.
 pub const DIGEST_MAX: usize = 512;
 /// What a Byzantine replica adds to a value to forge it.
@@ -203,12 +203,12 @@ pub static ENTRY: Entry = Entry {
 
 impl QuorumSpec {
     /// Returns R for a cluster of `nodes`.
-    pub fn read_size(&self, nodes: u16) -> u16 {
+    pub(crate) fn read_size(&self, nodes: u16) -> u16 {
         self.read.unwrap_or(majority(nodes))
     }
 
     /// Returns W for a cluster of `nodes`.
-    pub fn write_size(&self, nodes: u16) -> u16 {
+    pub(crate) fn write_size(&self, nodes: u16) -> u16 {
         self.write.unwrap_or(majority(nodes))
     }
 
@@ -216,7 +216,7 @@ impl QuorumSpec {
     ///
     /// # Errors
     /// Fails if a timer or quorum size is out of range.
-    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         super::check_timer_range("anti_entropy", &self.anti_entropy)?;
         super::check_timer_range("patience", &self.timeout)?;
         for (field, quorum) in [("read", self.read), ("write", self.write)] {
@@ -267,7 +267,7 @@ enum Phase {
 
 /// A request that this node is coordinating.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Pending {
+pub(crate) struct Pending {
     op: Op,
     phase: Phase,
     /// The value and version that each replica has reported for the key, or `None` if it has none.
@@ -299,7 +299,7 @@ pub struct State {
 impl State {
     /// Returns the replica's local storage.
     #[cfg(test)]
-    pub fn store(&self) -> &ReplicaStore {
+    pub(crate) fn store(&self) -> &ReplicaStore {
         &self.store
     }
 }
@@ -312,12 +312,12 @@ impl QuorumStore {
     }
 
     /// Returns R, the read quorum size.
-    pub fn read_quorum(&self) -> usize {
+    pub(crate) fn read_quorum(&self) -> usize {
         usize::from(self.spec.read_size(self.nodes))
     }
 
     /// Returns W, the write quorum size.
-    pub fn write_quorum(&self) -> usize {
+    pub(crate) fn write_quorum(&self) -> usize {
         usize::from(self.spec.write_size(self.nodes))
     }
 

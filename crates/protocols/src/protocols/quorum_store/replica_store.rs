@@ -11,26 +11,26 @@ use faultlab_sim::{Address, CallId, StoredVersion};
 use imbl::OrdMap;
 
 /// Maximum number of keys per replica. Writes that would add more are not stored.
-pub const KEYS_MAX: usize = 1_000_000;
+pub(crate) const KEYS_MAX: usize = 1_000_000;
 /// Number of request IDs remembered per client: twice as many as a client can have in progress.
-pub const CALLS_KEPT: usize = 2 * CallId::OPEN_MAX;
+pub(crate) const CALLS_KEPT: usize = 2 * CallId::OPEN_MAX;
 
 /// The version of a value, ordered by timestamp and then by node ID.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Version {
     /// Timestamp: the coordinator's clock in microseconds, or its logical counter.
-    pub stamp: u64,
+    pub(crate) stamp: u64,
     /// ID of the node that coordinated the write, which breaks ties between equal timestamps.
-    pub coordinator: u16,
+    pub(crate) coordinator: u16,
 }
 
 /// A value with its version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct VersionedValue {
-    pub version: Version,
-    pub value: u64,
+    pub(crate) version: Version,
+    pub(crate) value: u64,
     /// The ID of the client request that wrote the value, packed by `CallId::key`.
-    pub call: u64,
+    pub(crate) call: u64,
 }
 
 /// One client's recent writes as (packed request ID, assigned version), oldest first. Used to
@@ -47,12 +47,12 @@ pub struct ReplicaStore {
 
 impl ReplicaStore {
     /// Returns the versioned value for a key.
-    pub fn get(&self, key: u64) -> Option<VersionedValue> {
+    pub(crate) fn get(&self, key: u64) -> Option<VersionedValue> {
         self.values.get(&key).copied()
     }
 
     /// Iterates over the entries from `key` onward, in ascending order.
-    pub fn from(&self, key: u64) -> impl Iterator<Item = (u64, VersionedValue)> + '_ {
+    pub(crate) fn from(&self, key: u64) -> impl Iterator<Item = (u64, VersionedValue)> + '_ {
         self.values.range(key..).map(|(key, versioned)| (*key, *versioned))
     }
 
@@ -62,14 +62,14 @@ impl ReplicaStore {
     }
 
     /// Returns the version assigned to a request's write, if known.
-    pub fn version_of(&self, call: u64) -> Option<Version> {
+    pub(crate) fn version_of(&self, call: u64) -> Option<Version> {
         let calls = self.recent_writes.get(&client_of(call))?;
         calls.iter().rev().find(|(known, _)| *known == call).map(|(_, version)| *version)
     }
 
     /// Returns whether `versioned` would be stored: it is newer than the current value, or the key
     /// is new and the store is not full.
-    pub fn is_newer(&self, key: u64, versioned: &VersionedValue) -> bool {
+    pub(crate) fn is_newer(&self, key: u64, versioned: &VersionedValue) -> bool {
         match self.values.get(&key) {
             Some(stored) => versioned.version > stored.version,
             None => self.values.len() < KEYS_MAX,
@@ -78,7 +78,7 @@ impl ReplicaStore {
 
     /// Stores `versioned` if it is newer than the current value, and records its request ID either
     /// way.
-    pub fn store_if_newer(&mut self, key: u64, versioned: VersionedValue) {
+    pub(crate) fn store_if_newer(&mut self, key: u64, versioned: VersionedValue) {
         if self.is_newer(key, &versioned) {
             self.values.insert(key, versioned);
         }
@@ -93,7 +93,7 @@ impl ReplicaStore {
     }
 
     /// Returns the highest timestamp among the stored values.
-    pub fn highest_stamp(&self) -> u64 {
+    pub(crate) fn highest_stamp(&self) -> u64 {
         self.values.values().map(|versioned| versioned.version.stamp).max().unwrap_or(0)
     }
 
@@ -121,7 +121,7 @@ impl VersionedValue {
     }
 
     /// Returns this versioned value of `key` in the form that trace events record.
-    pub const fn stored_version(&self, key: u64) -> StoredVersion {
+    pub(crate) const fn stored_version(&self, key: u64) -> StoredVersion {
         let version = (self.version.stamp, Address::Node(self.version.coordinator));
         StoredVersion { key, version, value: self.value }
     }

@@ -72,11 +72,11 @@ struct SentValue {
 }
 
 impl QuorumKind {
-    pub fn read(store: &QuorumStore) -> QuorumKind {
+    pub(crate) fn read(store: &QuorumStore) -> QuorumKind {
         QuorumKind { reply: &TELL, size: store.read_quorum() }
     }
 
-    pub fn write(store: &QuorumStore) -> QuorumKind {
+    pub(crate) fn write(store: &QuorumStore) -> QuorumKind {
         QuorumKind { reply: &KEPT, size: store.write_quorum() }
     }
 }
@@ -133,7 +133,7 @@ impl<'a> Completed<'a> {
     }
 
     /// Finds the result of the request that arrived in the record `arrival`.
-    pub fn by_arrival(moment: &Moment<'a>, arrival: EventId) -> Option<Completed<'a>> {
+    pub(crate) fn by_arrival(moment: &Moment<'a>, arrival: EventId) -> Option<Completed<'a>> {
         moment
             .recent_records()
             .take_while(|record| record.id > arrival)
@@ -142,17 +142,17 @@ impl<'a> Completed<'a> {
     }
 
     /// Lists the recently completed requests, newest first.
-    pub fn recent(moment: &Moment<'a>) -> impl Iterator<Item = Completed<'a>> {
+    pub(crate) fn recent(moment: &Moment<'a>) -> impl Iterator<Item = Completed<'a>> {
         moment.recent_records().filter_map(|record| Completed::by_response(moment, record))
     }
 
     /// Returns whether this is a write of `key` that was complete before the record `end`.
-    pub fn is_write_before(self, key: u64, end: EventId) -> bool {
+    pub(crate) fn is_write_before(self, key: u64, end: EventId) -> bool {
         self.response < end && self.outcome == Outcome::Written && self.request.op.key() == key
     }
 
     /// Lists the coordinator and the replicas whose replies completed its quorum.
-    pub fn quorum(self, moment: &Moment<'a>, kind: QuorumKind) -> Vec<u16> {
+    pub(crate) fn quorum(self, moment: &Moment<'a>, kind: QuorumKind) -> Vec<u16> {
         self.request.quorum_before(moment, self.response, kind)
     }
 }
@@ -160,7 +160,7 @@ impl<'a> Completed<'a> {
 impl<'a> WriteThenRead<'a> {
     /// Finds a recent read that follows a write. Prefers the lowest key, so that the diagram does
     /// not switch keys with every request.
-    pub fn find_recent(moment: &Moment<'a>) -> Option<WriteThenRead<'a>> {
+    pub(crate) fn find_recent(moment: &Moment<'a>) -> Option<WriteThenRead<'a>> {
         let recent: Vec<Completed> = Completed::recent(moment).take(RESPONSES_MAX).collect();
         let reads = recent.iter().filter(|completed| completed.outcome != Outcome::Written);
         let pairs = reads.filter_map(|read| {
@@ -174,7 +174,7 @@ impl<'a> WriteThenRead<'a> {
 
 impl Progress {
     /// Returns the progress of the request that arrives in a record, or `None` if none does.
-    pub fn of<'a>(
+    pub(crate) fn of<'a>(
         moment: &Moment<'a>,
         store: &QuorumStore,
         arrival: &'a Record,

@@ -13,27 +13,27 @@ use crate::protocols::common::vote_set::majority;
 
 /// Highest node ID allowed in a cluster with membership changes, because a set of members is stored
 /// as a 64-bit mask.
-pub const MEMBERS_MAX: u16 = 64;
+pub(crate) const MEMBERS_MAX: u16 = 64;
 
 /// A set of node IDs, stored as a bit mask.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Group(u64);
+pub(crate) struct Group(u64);
 
 impl Group {
     /// Returns whether `node` is in the set.
-    pub const fn contains(self, node: u16) -> bool {
+    pub(crate) const fn contains(self, node: u16) -> bool {
         1 <= node && node <= MEMBERS_MAX && self.0 & (1 << (node - 1)) != 0
     }
 
     /// Returns the union of two sets.
     #[must_use]
-    pub const fn and(self, other: Group) -> Group {
+    pub(crate) const fn and(self, other: Group) -> Group {
         Group(self.0 | other.0)
     }
 
     /// Returns the set difference: the nodes that are not in `other`.
     #[must_use]
-    pub const fn difference(self, other: Group) -> Group {
+    pub(crate) const fn difference(self, other: Group) -> Group {
         Group(self.0 & !other.0)
     }
 
@@ -47,27 +47,27 @@ impl Group {
         self.difference(Group::from_iter([node]))
     }
 
-    pub const fn is_empty(self) -> bool {
+    pub(crate) const fn is_empty(self) -> bool {
         self.0 == 0
     }
 
     /// Returns the number of nodes in the set.
-    pub const fn len(self) -> u16 {
+    pub(crate) const fn len(self) -> u16 {
         self.0.count_ones() as u16
     }
 
     /// Returns the size of a majority of the set.
-    pub const fn majority(self) -> u16 {
+    pub(crate) const fn majority(self) -> u16 {
         majority(self.len())
     }
 
     /// Iterates over the node IDs in ascending order.
-    pub fn iter(self) -> impl Iterator<Item = u16> {
+    pub(crate) fn iter(self) -> impl Iterator<Item = u16> {
         (1..=MEMBERS_MAX).filter(move |node| self.contains(*node))
     }
 
     /// Formats the set as `n1, n2, n3`.
-    pub fn names(self) -> String {
+    pub(crate) fn names(self) -> String {
         let names: Vec<String> = self.iter().map(|node| Address::Node(node).to_string()).collect();
         names.join(", ")
     }
@@ -83,7 +83,7 @@ impl FromIterator<u16> for Group {
 /// A cluster configuration, as stored in a log entry. During joint consensus, decisions need a
 /// majority of both the old and the new members (§6).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Members {
+pub(crate) struct Members {
     /// The voting members. During a joint-consensus change, these are the members from before the
     /// change.
     pub current: Group,
@@ -93,23 +93,23 @@ pub struct Members {
 
 impl Members {
     /// Creates a non-joint configuration.
-    pub const fn only(current: Group) -> Members {
+    pub(crate) const fn only(current: Group) -> Members {
         Members { current, next: Group(0) }
     }
 
     /// Returns whether this is a joint configuration.
-    pub const fn is_joint(self) -> bool {
+    pub(crate) const fn is_joint(self) -> bool {
         !self.next.is_empty()
     }
 
     /// Returns all voting members, old and new.
-    pub const fn all(self) -> Group {
+    pub(crate) const fn all(self) -> Group {
         self.current.and(self.next)
     }
 
     /// Returns whether the members that satisfy `predicate` form a majority (of both the old and
     /// new members, during joint consensus). An empty configuration never has a majority.
-    pub fn agree(self, predicate: impl Fn(u16) -> bool) -> bool {
+    pub(crate) fn agree(self, predicate: impl Fn(u16) -> bool) -> bool {
         let agrees = |group: Group| {
             let yes = group.iter().filter(|node| predicate(*node)).count();
             yes >= usize::from(group.majority())
@@ -120,7 +120,7 @@ impl Members {
     /// Returns the highest value, such as a match index, that a majority of the members has
     /// reached. `numbers` holds each node's value, indexed by node ID - 1. In a joint
     /// configuration, majorities of both the old and the new members must have reached it.
-    pub fn reached(self, numbers: &[u64]) -> u64 {
+    pub(crate) fn reached(self, numbers: &[u64]) -> u64 {
         let reached = |group: Group| {
             let known = group.iter().filter_map(|node| numbers.get(usize::from(node) - 1));
             let mut known: SmallVec<u64, 16> = known.copied().collect();
@@ -136,12 +136,12 @@ impl Members {
     /// Returns a hash of the configuration, so that invariant checks can tell configuration entries
     /// apart. The hash is never 0, because those checks use 0 for a log entry that holds no
     /// configuration.
-    pub const fn content(self) -> u64 {
+    pub(crate) const fn content(self) -> u64 {
         mix(self.current.0 ^ mix(self.next.0)) | 1
     }
 
     /// Formats the member list for display, such as `n1, n2; changing to n1, n2, n3`.
-    pub fn describe(self) -> String {
+    pub(crate) fn describe(self) -> String {
         if self.current.is_empty() {
             "none known".to_owned()
         } else if self.is_joint() {
@@ -182,18 +182,18 @@ impl MembershipSchedule {
     }
 
     /// Returns the initial configuration.
-    pub fn first(&self) -> Group {
+    pub(crate) fn first(&self) -> Group {
         self.at(0)
     }
 
     /// Returns the currently requested configuration.
-    pub fn wanted(&self) -> Group {
+    pub(crate) fn wanted(&self) -> Group {
         self.at(self.requested)
     }
 
     /// Requests the next configuration in the schedule if `on` is true, or the previous one
     /// otherwise. Returns `false`, and changes nothing, if there is no such configuration.
-    pub fn ask(&mut self, on: bool) -> bool {
+    pub(crate) fn ask(&mut self, on: bool) -> bool {
         let index = if on { self.requested.checked_add(1) } else { self.requested.checked_sub(1) };
         let Some(index) = index.filter(|index| *index < self.lists.len()) else { return false };
         self.requested = index;
@@ -206,7 +206,7 @@ impl MembershipSchedule {
     }
 
     /// Returns the size of the smallest configuration, or `None` if the schedule is empty.
-    pub fn fewest(&self) -> Option<u16> {
+    pub(crate) fn fewest(&self) -> Option<u16> {
         (0..self.lists.len()).map(|index| self.at(index).len()).min()
     }
 
@@ -215,7 +215,7 @@ impl MembershipSchedule {
     /// # Errors
     /// Fails if the times do not start at 0 and increase, or if a configuration is empty or has a
     /// duplicate or unknown node.
-    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         let invalid = |message: String, expected: String| {
             Err(InvalidSetting { field: "members", message, expected })
         };

@@ -44,7 +44,7 @@ pub(super) struct Step<'a> {
 }
 
 impl<'a> Step<'a> {
-    pub fn new(raft: &'a Raft, state: &'a mut State, out: &'a mut Outbox<Raft>) -> Step<'a> {
+    pub(crate) fn new(raft: &'a Raft, state: &'a mut State, out: &'a mut Outbox<Raft>) -> Step<'a> {
         Step {
             raft,
             state,
@@ -56,7 +56,7 @@ impl<'a> Step<'a> {
     }
 
     /// Handles the event, then persists any unsaved state.
-    pub fn handle(mut self, event: Event<Raft>) {
+    pub(crate) fn handle(mut self, event: Event<Raft>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Election) => self.on_election_timeout(),
@@ -145,13 +145,17 @@ impl<'a> Step<'a> {
     }
 
     /// Returns the size of a majority of all nodes.
-    pub fn quorum(&self) -> u16 {
+    pub(crate) fn quorum(&self) -> u16 {
         majority(self.raft.nodes)
     }
 
     /// Returns whether the followers that satisfy `predicate` form a majority. The leader counts
     /// too if `counts_leader` is true.
-    pub fn has_majority(&self, counts_leader: bool, predicate: impl Fn(&Peer) -> bool) -> bool {
+    pub(crate) fn has_majority(
+        &self,
+        counts_leader: bool,
+        predicate: impl Fn(&Peer) -> bool,
+    ) -> bool {
         let me = self.state.me;
         if let Some(members) = self.members() {
             return members.agree(|node| {
@@ -168,7 +172,7 @@ impl<'a> Step<'a> {
 
     /// Returns the highest value, such as a log index or heartbeat round, that a majority has
     /// reached. `own` is the leader's value, and `value_of` returns a follower's.
-    pub fn majority_value(&self, own: u64, value_of: impl Fn(&Peer) -> u64) -> u64 {
+    pub(crate) fn majority_value(&self, own: u64, value_of: impl Fn(&Peer) -> u64) -> u64 {
         let mut values: SmallVec<u64, 16> = self.state.peers.iter().map(value_of).collect();
         values[usize::from(self.state.me) - 1] = own;
         if let Some(members) = self.members() {
@@ -181,19 +185,19 @@ impl<'a> Step<'a> {
     }
 
     /// Returns the minimum election timeout.
-    pub fn min_election_timeout(&self) -> Span {
+    pub(crate) fn min_election_timeout(&self) -> Span {
         *self.raft.spec.election_timeout.0.start()
     }
 
     #[inline]
-    pub fn send(&mut self, to: u16, msg: Message) {
+    pub(crate) fn send(&mut self, to: u16, msg: Message) {
         self.out.send(Address::Node(to), msg);
     }
 
     /// Sends a reply once the pending state changes are durable. With `fsync_before_acknowledging`
     /// off, sends the reply immediately, so a crash can lose a vote or entry that the reply
     /// acknowledged.
-    pub fn reply(&mut self, to: u16, msg: Message) {
+    pub(crate) fn reply(&mut self, to: u16, msg: Message) {
         if self.raft.spec.fsync_before_acknowledging {
             self.save();
         }
@@ -202,7 +206,7 @@ impl<'a> Step<'a> {
 
     /// Writes any unsaved state, and returns the ID of the write.
     #[inline]
-    pub fn save(&mut self) -> Option<WriteId> {
+    pub(crate) fn save(&mut self) -> Option<WriteId> {
         let log_changed = self.truncated_after.is_some() || !self.unsaved_entries.is_empty();
         if !self.term_or_vote_changed && !log_changed {
             return None;
@@ -224,21 +228,21 @@ impl<'a> Step<'a> {
     }
 
     /// Sets the term and vote in memory, and flags them for the next disk write.
-    pub fn set_term_and_vote(&mut self, term: u64, vote: Option<u16>) {
+    pub(crate) fn set_term_and_vote(&mut self, term: u64, vote: Option<u16>) {
         self.state.term = term;
         self.state.vote = vote;
         self.term_or_vote_changed = true;
     }
 
     /// Sets the role and emits it to the trace.
-    pub fn set_role(&mut self, role: Role) {
+    pub(crate) fn set_role(&mut self, role: Role) {
         self.state.role = role;
         self.report_role();
     }
 
     /// Emits the node's role to the trace. A follower that is not a voter is reported as a
     /// `Listener`, so the reported role can change while `state.role` does not.
-    pub fn report_role(&mut self) {
+    pub(crate) fn report_role(&mut self) {
         let reported_role = self.raft.role(self.state);
         self.state.set_reported_role(reported_role);
         self.out.note(ProtocolEvent::Role { role: reported_role, epoch: self.state.term });
@@ -246,12 +250,12 @@ impl<'a> Step<'a> {
 
     /// Records in the trace that the safeguard named `by`, such as "term check", rejected or
     /// corrected a message from `from`.
-    pub fn report_containment(&mut self, by: &'static str, from: Address) {
+    pub(crate) fn report_containment(&mut self, by: &'static str, from: Address) {
         self.out.note(ProtocolEvent::Contained { by, from });
     }
 
     /// Removes all log entries after index `last` (§5.3).
-    pub fn truncate(&mut self, last: u64) {
+    pub(crate) fn truncate(&mut self, last: u64) {
         self.state.log.truncate(last);
         // The removed entries no longer count as durable, even when a pending write completes.
         self.state.synced = self.state.synced.min(last);
@@ -272,7 +276,7 @@ impl<'a> Step<'a> {
     }
 
     /// Appends entries to the log. May be called at most once per handled event.
-    pub fn append(&mut self, entries: Entries) {
+    pub(crate) fn append(&mut self, entries: Entries) {
         invariant!(self.unsaved_entries.is_empty(), "a step appends once");
         let first = self.state.log.last_index() + 1;
         self.state.log.extend(&entries);
@@ -284,7 +288,7 @@ impl<'a> Step<'a> {
     }
 
     /// Advances the commit index to `index` and applies the newly committed entries (§5.3).
-    pub fn commit_to(&mut self, index: u64) {
+    pub(crate) fn commit_to(&mut self, index: u64) {
         while self.state.commit < index {
             let Some(entry) = self.state.log.get(self.state.commit + 1) else { break };
             self.state.commit += 1;

@@ -21,7 +21,7 @@ use crate::protocols::common::vote_set::majority;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose, has_kind};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Follower, Role::PreCandidate, Role::Candidate, Role::Leader, Role::Listener],
     leadership: Leadership::Stable,
     replicates_log: true,
@@ -42,7 +42,7 @@ pub static FACTS: Facts = Facts {
 };
 
 /// Returns a majority of the initial members.
-pub fn quorum(spec: &RaftSpec, nodes: u16) -> Quorum {
+pub(crate) fn quorum(spec: &RaftSpec, nodes: u16) -> Quorum {
     if spec.members.is_empty() {
         return quorum_of((1..=nodes).map(Address::Node).collect());
     }

@@ -24,13 +24,13 @@ pub struct Entry {
 
 impl Entry {
     /// Creates a no-op entry.
-    pub const fn no_op(term: u64) -> Entry {
+    pub(crate) const fn no_op(term: u64) -> Entry {
         Entry { term, command: None }
     }
 
     /// Returns the entry as a protocol-independent `Slot`, the form in which the trace records it
     /// for the invariant checks.
-    pub fn slot(&self) -> Slot {
+    pub(crate) fn slot(&self) -> Slot {
         kv_store::slot(self.term, self.command.as_ref())
     }
 }
@@ -45,10 +45,10 @@ pub struct Entries {
 
 impl Entries {
     /// The empty batch, which makes an `AppendEntries` a heartbeat (§5.2).
-    pub const NONE: Entries = Entries { entries: None, configurations: None };
+    pub(crate) const NONE: Entries = Entries { entries: None, configurations: None };
 
     /// Creates a batch of one entry.
-    pub fn one(entry: Entry) -> Entries {
+    pub(crate) fn one(entry: Entry) -> Entries {
         Entries { entries: Some(Arc::new([entry])), configurations: None }
     }
 
@@ -58,22 +58,22 @@ impl Entries {
         Entries { configurations: Some(configurations), ..Entries::one(Entry::no_op(term)) }
     }
 
-    pub fn as_slice(&self) -> &[Entry] {
+    pub(crate) fn as_slice(&self) -> &[Entry] {
         self.entries.as_deref().unwrap_or(&[])
     }
 
     /// Returns the number of entries in the batch.
-    pub fn len(&self) -> u64 {
+    pub(crate) fn len(&self) -> u64 {
         self.as_slice().len() as u64
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_none()
     }
 
     /// Returns all but the first `count` entries, without copying if `count` is 0.
     #[must_use]
-    pub fn skip(&self, count: usize) -> Entries {
+    pub(crate) fn skip(&self, count: usize) -> Entries {
         if count == 0 {
             self.clone()
         } else {
@@ -111,12 +111,12 @@ impl Log {
     }
 
     /// Returns the term of the last entry, or 0 if the log is empty.
-    pub fn last_term(&self) -> u64 {
+    pub(crate) fn last_term(&self) -> u64 {
         self.entries.last().map_or(0, |entry| entry.term)
     }
 
     /// Returns the entry at a 1-based index.
-    pub fn get(&self, index: u64) -> Option<Entry> {
+    pub(crate) fn get(&self, index: u64) -> Option<Entry> {
         self.entries.get(index.checked_sub(1)? as usize).copied()
     }
 
@@ -127,17 +127,17 @@ impl Log {
     }
 
     /// Returns the term of the entry at `index`. Index 0 has term 0 in every log.
-    pub fn term_at(&self, index: u64) -> Option<u64> {
+    pub(crate) fn term_at(&self, index: u64) -> Option<u64> {
         if index == 0 { Some(0) } else { self.get(index).map(|entry| entry.term) }
     }
 
     /// Appends an entry.
-    pub fn push(&mut self, entry: Entry) {
+    pub(crate) fn push(&mut self, entry: Entry) {
         self.entries.push(entry);
     }
 
     /// Appends entries, and records any membership configurations that they carry.
-    pub fn extend(&mut self, entries: &Entries) {
+    pub(crate) fn extend(&mut self, entries: &Entries) {
         let last = self.last_index();
         for entry in entries.as_slice() {
             self.push(*entry);
@@ -178,13 +178,13 @@ impl Log {
     }
 
     /// Removes all entries after index `last`.
-    pub fn truncate(&mut self, last: u64) {
+    pub(crate) fn truncate(&mut self, last: u64) {
         self.entries.truncate(last as usize);
         self.configurations.retain(|(index, _)| *index <= last);
     }
 
     /// Returns up to `limit` entries, starting at index `first`.
-    pub fn slice(&self, first: u64, limit: u64) -> Entries {
+    pub(crate) fn slice(&self, first: u64, limit: u64) -> Entries {
         let mut slice = if first == self.last_index() {
             self.get(first).map_or(Entries::NONE, Entries::one)
         } else {
@@ -205,13 +205,13 @@ impl Log {
     }
 
     /// Iterates over the entries in index order.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Entry> + ExactSizeIterator + '_ {
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &Entry> + ExactSizeIterator + '_ {
         (0..self.entries.len()).map(|place| &self.entries[place])
     }
 
     /// Returns the index of the first entry with a term of at least `term`, or one past the end.
     /// Uses binary search, since terms never decrease.
-    pub fn first_since(&self, term: u64) -> u64 {
+    pub(crate) fn first_since(&self, term: u64) -> u64 {
         let mut low = 1;
         let mut high = self.last_index() + 1;
         while low < high {

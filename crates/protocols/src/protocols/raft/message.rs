@@ -12,9 +12,9 @@ use crate::protocols::message_facts::Label;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LogEnd {
     /// The term of the last entry.
-    pub term: u64,
+    pub(crate) term: u64,
     /// The index of the last entry.
-    pub index: u64,
+    pub(crate) index: u64,
 }
 
 /// A Raft message. The envelope identifies the sender, so there are no candidate or leader ID
@@ -105,7 +105,7 @@ pub enum Check {
 
 impl Message {
     /// Returns the sender's term, or the proposed term for a `PreVote`.
-    pub const fn term(&self) -> u64 {
+    pub(crate) const fn term(&self) -> u64 {
         match self {
             Message::PreVote { term, .. }
             | Message::PreVoteReply { term, .. }
@@ -117,7 +117,7 @@ impl Message {
     }
 
     /// Returns the message's kind and key fields, for display.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         match self {
             Message::PreVote { term, log } => {
                 MessageSummary::new(&PRE_VOTE, [*term, log.term, log.index, 0])
@@ -152,19 +152,19 @@ impl Message {
     }
 }
 
-pub static PRE_VOTE: MessageKind = MessageKind {
+pub(crate) static PRE_VOTE: MessageKind = MessageKind {
     name: "PreVote",
     glyph: '△',
     nature: MessageClass::Control,
     fields: &["term", "last_term", "last_index"],
 };
-pub static PRE_VOTE_REPLY: MessageKind = MessageKind {
+pub(crate) static PRE_VOTE_REPLY: MessageKind = MessageKind {
     name: "PreVoteReply",
     glyph: '▲',
     nature: MessageClass::Control,
     fields: &["term", "asked", "granted"],
 };
-pub static REQUEST_VOTE: MessageKind = MessageKind {
+pub(crate) static REQUEST_VOTE: MessageKind = MessageKind {
     name: "RequestVote",
     glyph: '◇',
     nature: MessageClass::Control,
@@ -177,28 +177,28 @@ pub static VOTE: MessageKind = MessageKind {
     fields: &["term", "granted"],
 };
 /// An `AppendEntries` with entries.
-pub static APPEND_ENTRIES: MessageKind = MessageKind {
+pub(crate) static APPEND_ENTRIES: MessageKind = MessageKind {
     name: "AppendEntries",
     glyph: '■',
     nature: MessageClass::Request,
     fields: &["term", "previous", "entries", "commit"],
 };
 /// An empty `AppendEntries`.
-pub static HEARTBEAT: MessageKind = MessageKind {
+pub(crate) static HEARTBEAT: MessageKind = MessageKind {
     name: "Heartbeat",
     glyph: '•',
     nature: MessageClass::Probe,
     fields: &["term", "previous", "commit", "round"],
 };
 /// A successful `AppendReply`.
-pub static APPEND_REPLY: MessageKind = MessageKind {
+pub(crate) static APPEND_REPLY: MessageKind = MessageKind {
     name: "AppendReply",
     glyph: '□',
     nature: MessageClass::Reply,
     fields: &["term", "matched", "round"],
 };
 /// An `AppendReply` that reports a conflict.
-pub static APPEND_REFUSAL: MessageKind = MessageKind {
+pub(crate) static APPEND_REFUSAL: MessageKind = MessageKind {
     name: "AppendRefusal",
     glyph: '×',
     nature: MessageClass::Reply,
@@ -207,7 +207,7 @@ pub static APPEND_REFUSAL: MessageKind = MessageKind {
 
 /// Returns the long and short display labels of a message, or `None` to display the message type's
 /// name instead.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     // `values[2]` of a `PreVoteReply` and `values[1]` of a `Vote` are the `granted` field.
     Some(match summary.kind.name {
         "Heartbeat" => ("heartbeat", "heartbeat"),

@@ -146,14 +146,14 @@ use faultlab_sim::{
 use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 
 /// Maximum number of entries per message, so that catch-up does not block the link.
-pub const ENTRIES_MAX: u64 = 64;
+pub(crate) const ENTRIES_MAX: u64 = 64;
 /// Maximum number of unacknowledged non-empty `AppendEntries` messages per follower, so that they
 /// do not pile up for a partitioned follower. Heartbeats are still sent at the limit, and a reply
 /// to one lets replication resume.
-pub const UNANSWERED_MAX: u16 = 16;
+pub(crate) const UNANSWERED_MAX: u16 = 16;
 /// Maximum number of reads waiting for the leader to confirm its leadership. Further reads are
 /// dropped, and their clients retry.
-pub const READS_MAX: usize = 10_000;
+pub(crate) const READS_MAX: usize = 10_000;
 
 /// Name of the runtime toggle that steps through the scheduled membership changes: turning it on
 /// requests the next cluster configuration, and turning it off requests the previous one.
@@ -310,7 +310,7 @@ impl RaftSpec {
     /// # Errors
     /// Fails if a timer is out of range, or `heartbeat` is not less than the minimum election
     /// timeout.
-    pub fn check(&self) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self) -> Result<(), InvalidSetting> {
         super::check_timer_range("election_timeout", &self.election_timeout)?;
         super::check_timer("heartbeat", self.heartbeat)?;
         let heartbeat = self.heartbeat;
@@ -329,7 +329,7 @@ impl RaftSpec {
     ///
     /// # Errors
     /// Fails if the membership schedule is invalid, or `first_leader` is not an initial member.
-    pub fn check_members(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check_members(&self, nodes: u16) -> Result<(), InvalidSetting> {
         self.members.check(nodes)?;
         let Some(first) = self.first_leader else { return Ok(()) };
         let are_all_members = self.members.is_empty();

@@ -40,18 +40,18 @@ impl Stable {
 #[derive(Clone, Debug)]
 pub struct Delta {
     /// Current term.
-    pub term: u64,
+    pub(crate) term: u64,
     /// The candidate that the node voted for in `term`, if any.
-    pub vote: Option<Address>,
+    pub(crate) vote: Option<Address>,
     /// If set, log entries after this index are removed before `entries` is appended.
-    pub truncate_after: Option<u64>,
+    pub(crate) truncate_after: Option<u64>,
     /// Entries to append, after any truncation.
-    pub entries: Entries,
+    pub(crate) entries: Entries,
 }
 
 impl Delta {
     /// Applies the write to `stable`.
-    pub fn persist(&self, stable: &mut Stable) {
+    pub(crate) fn persist(&self, stable: &mut Stable) {
         stable.term = self.term;
         stable.vote = self.vote;
         if let Some(last) = self.truncate_after {
@@ -63,7 +63,7 @@ impl Delta {
 
 /// The leader's replication state for one follower (figure 2, volatile state on leaders).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Peer {
+pub(crate) struct Peer {
     /// Index of the next entry to send (`nextIndex`). The leader advances it without waiting for an
     /// ack, so that sends can be pipelined.
     pub next: u64,
@@ -85,7 +85,7 @@ pub struct Peer {
 
 /// A read that is waiting for the leader to confirm its leadership (Raft dissertation §6.4).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct WaitingRead {
+pub(crate) struct WaitingRead {
     /// ID of the client's read request.
     pub call: CallId,
     pub key: u64,
@@ -99,7 +99,7 @@ pub struct WaitingRead {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// This node's ID.
-    pub me: u16,
+    pub(crate) me: u16,
 
     // In-memory copy of the state that is on disk or being written to it.
     /// The latest term that the node has seen.
@@ -111,14 +111,14 @@ pub struct State {
     pub synced: u64,
     /// Disk writes in progress. Each is paired with the highest log index that will be durable once
     /// it completes.
-    pub saves: VecDeque<(WriteId, u64)>,
+    pub(crate) saves: VecDeque<(WriteId, u64)>,
 
     // Volatile state that a node keeps in every role.
     /// Whether this node is a follower, pre-candidate, candidate or leader.
     pub role: Role,
     /// The role last reported to the trace. It equals `role`, except that a follower outside the
     /// voting membership is reported as `Listener`.
-    pub reported_role: Role,
+    pub(crate) reported_role: Role,
     /// The commit index. Entries are applied as soon as they commit, so this is also the paper's
     /// `lastApplied`.
     pub commit: u64,
@@ -128,42 +128,42 @@ pub struct State {
     pub leader: Option<u16>,
     /// Time of the last message from the current leader, on the local clock. A non-voter discards
     /// it when its election timer expires.
-    pub last_leader_contact: Instant,
+    pub(crate) last_leader_contact: Instant,
     /// Former leaders that this node suspects: its election timer expired while they led, and it
     /// has not heard from them since.
-    pub suspected: BTreeSet<Address>,
+    pub(crate) suspected: BTreeSet<Address>,
 
     /// Trace events for this node's votes, held back until each vote is durable.
-    pub deferred_events: DeferredEvents,
+    pub(crate) deferred_events: DeferredEvents,
 
     // Candidate state.
     /// Nodes that granted their vote or pre-vote.
-    pub voters: Voters,
+    pub(crate) voters: Voters,
     /// ID of the disk write that records the candidate's vote for itself. That vote counts only
     /// once the write completes.
-    pub own_vote: WriteId,
+    pub(crate) own_vote: WriteId,
 
     // Leader state.
     /// The leader's replication state for each node, indexed by node ID - 1. Empty unless this node
     /// is the leader.
-    pub peers: Vec<Peer>,
+    pub(crate) peers: Vec<Peer>,
     /// Index of the first log entry of this leader's term.
-    pub term_start: u64,
+    pub(crate) term_start: u64,
     /// Number of the latest heartbeat round that this leader has started.
     pub round: u64,
     /// Pending reads, oldest first.
-    pub reads: VecDeque<WaitingRead>,
+    pub(crate) reads: VecDeque<WaitingRead>,
     /// Whether the `CheckQuorum` timer is armed.
-    pub is_check_quorum_armed: bool,
+    pub(crate) is_check_quorum_armed: bool,
     /// Whether the leader can stop replicating to the nodes that the latest membership change
     /// removed. This is set once the change is committed and those nodes have been sent a last
     /// heartbeat.
-    pub settled: bool,
+    pub(crate) settled: bool,
 }
 
 impl State {
     /// Creates the state of a node that boots with `stable` on its disk.
-    pub fn new(me: u16, stable: Stable) -> State {
+    pub(crate) fn new(me: u16, stable: Stable) -> State {
         State {
             me,
             term: stable.term,
@@ -191,12 +191,12 @@ impl State {
     }
 
     /// Returns the term and index of the last log entry.
-    pub fn log_end(&self) -> LogEnd {
+    pub(crate) fn log_end(&self) -> LogEnd {
         LogEnd { term: self.log.last_term(), index: self.log.last_index() }
     }
 
     /// Returns the address of the known leader.
-    pub fn leader_address(&self) -> Option<Address> {
+    pub(crate) fn leader_address(&self) -> Option<Address> {
         self.leader.map(Address::Node)
     }
 

@@ -14,7 +14,7 @@ use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{Facts, Notice, RefusedWrite, Sign, TimerPurpose, TopicWords};
 use crate::protocols::message_facts::{MessageFacts, Purpose};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Member],
     diagram: super::diagram::diagram,
     refused_write: RefusedWrite::Correct,

@@ -21,7 +21,7 @@ const NO_EXPIRY: u64 = 0;
 
 impl Step<'_> {
     /// Applies the membership updates piggybacked on a message.
-    pub fn apply_updates(&mut self, from: Address, updates: &[MembershipUpdate]) {
+    pub(crate) fn apply_updates(&mut self, from: Address, updates: &[MembershipUpdate]) {
         for update in updates {
             // Skip an update about a node that is not in the group.
             if !(1..=self.swim.nodes).contains(&update.of) {
@@ -81,7 +81,7 @@ impl Step<'_> {
     }
 
     /// Adopts a higher incarnation, persists it and queues it for gossip.
-    pub fn raise_incarnation(&mut self, incarnation: u64) {
+    pub(crate) fn raise_incarnation(&mut self, incarnation: u64) {
         let me = self.state.me;
         self.state.incarnation = incarnation;
         self.out.save(Delta { incarnation });
@@ -98,7 +98,12 @@ impl Step<'_> {
 
     /// Records a claim about the status of `node`, and queues it for gossip, unless the claim
     /// already held takes precedence. `signature` is that node's signature on the incarnation.
-    pub fn update_member(&mut self, node: u16, claim: Claim, signature: Option<Signed<u64>>) {
+    pub(crate) fn update_member(
+        &mut self,
+        node: u16,
+        claim: Claim,
+        signature: Option<Signed<u64>>,
+    ) {
         let old = self.state.member(node);
         if claim <= old.claim {
             return;
@@ -161,7 +166,7 @@ impl Step<'_> {
     }
 
     /// Declares dead the suspects whose suspicion timeout has expired.
-    pub fn expire_suspects(&mut self) {
+    pub(crate) fn expire_suspects(&mut self) {
         while let Some((expiry_period, node)) = self.state.suspects.get_min().copied() {
             if expiry_period > self.state.period {
                 return;
@@ -176,7 +181,7 @@ impl Step<'_> {
     }
 
     /// Marks a member that failed a probe as suspect, or as dead if suspicion is disabled.
-    pub fn on_probe_failed(&mut self, node: u16) {
+    pub(crate) fn on_probe_failed(&mut self, node: u16) {
         let Member { claim, signature, .. } = self.state.member(node);
         self.out.decide(DecisionKind::timeout(Awaited::Ack, Address::Node(node)));
         let health = if self.swim.spec.suspicion { Health::Suspect } else { Health::Dead };
@@ -203,7 +208,7 @@ impl Step<'_> {
     /// Selects the membership updates to piggyback on a message to member `to`. If `to` is
     /// considered suspect or dead, that update comes first, so that `to` can refute it. The least
     /// gossiped updates follow.
-    pub fn updates_for(&mut self, to: u16) -> SmallVec<MembershipUpdate, 1> {
+    pub(crate) fn updates_for(&mut self, to: u16) -> SmallVec<MembershipUpdate, 1> {
         let mut updates = SmallVec::new();
         if self.state.health(to) != Health::Alive {
             updates.push(self.state.as_update(to));

@@ -26,7 +26,7 @@ pub enum Health {
 /// A claim about a member's status. Claims are ordered by incarnation and then by status, and the
 /// greater one takes precedence.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Claim {
+pub(crate) struct Claim {
     /// The incarnation that the claim refers to. Only the member itself increments it.
     pub incarnation: u64,
     /// The claimed status.
@@ -35,7 +35,7 @@ pub struct Claim {
 
 /// A membership update, piggybacked on probe messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct MembershipUpdate {
+pub(crate) struct MembershipUpdate {
     /// The member that the update is about.
     pub of: u16,
     /// The incarnation and status claimed for that member.
@@ -46,7 +46,7 @@ pub struct MembershipUpdate {
 
 /// The failure detection part of a SWIM message: a ping, a request for an indirect ping, or an ack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Body {
+pub(crate) enum Body {
     /// Requests an ack.
     Ping {
         /// The member that started the probe: the sender or, for an indirect probe, the requester.
@@ -76,26 +76,26 @@ pub enum Body {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Message {
     /// The ping, ping request or ack.
-    pub body: Body,
+    pub(crate) body: Body,
     /// Piggybacked membership updates; usually empty.
-    pub updates: SmallVec<MembershipUpdate, 1>,
+    pub(crate) updates: SmallVec<MembershipUpdate, 1>,
 }
 
 // Trace and display metadata for each kind of message. `fields` names the numbers that
 // `Message::detail` returns: `for` is the member that started the probe, and `updates` is the
 // number of membership updates.
 
-pub static PING: MessageKind =
+pub(crate) static PING: MessageKind =
     MessageKind {
         name: "Ping", glyph: '◆', nature: MessageClass::Probe, fields: &["for", "news"]
     };
-pub static PING_REQUEST: MessageKind = MessageKind {
+pub(crate) static PING_REQUEST: MessageKind = MessageKind {
     name: "PingRequest",
     glyph: '◇',
     nature: MessageClass::Request,
     fields: &["target", "news"],
 };
-pub static ACK: MessageKind = MessageKind {
+pub(crate) static ACK: MessageKind = MessageKind {
     name: "Ack",
     glyph: '▬',
     nature: MessageClass::Reply,
@@ -104,7 +104,7 @@ pub static ACK: MessageKind = MessageKind {
 
 impl Message {
     /// Returns the message's kind and key fields, for display.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         let updates = self.updates.len() as u64;
         match self.body {
             Body::Ping { by, .. } => MessageSummary::new(&PING, [u64::from(by), updates, 0, 0]),
@@ -120,7 +120,7 @@ impl Message {
 
 /// Returns the long and short labels that the UI shows for a message, or `None` to use the name of
 /// its kind.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Ping" => ("ping", "ping"),
         "PingRequest" => ("ping-req", "ping-req"),

@@ -91,13 +91,13 @@ use faultlab_sim::{
 use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 
 /// Maximum number of updates piggybacked on one message, except on an ack to a restarted member.
-pub const NEWS_MAX: usize = 6;
+pub(crate) const NEWS_MAX: usize = 6;
 /// Mean number of protocol periods between pings to members that were declared dead. Such a member
 /// may in fact be alive.
-pub const RECONNECT_PERIODS: u64 = 4;
+pub(crate) const RECONNECT_PERIODS: u64 = 4;
 /// Number of protocol periods, at the end of a suspicion timeout, during which the suspected member
 /// is pinged. The pings give it a last chance to refute the suspicion.
-pub const LAST_PERIODS: u64 = 3;
+pub(crate) const LAST_PERIODS: u64 = 3;
 
 /// Configuration of a SWIM group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -153,7 +153,7 @@ impl SwimSpec {
     ///
     /// # Errors
     /// Fails if a setting is out of range, or `period` is less than three times `ping_timeout`.
-    pub fn check(&self) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self) -> Result<(), InvalidSetting> {
         super::check_timer("period", self.period)?;
         super::check_timer("ping_timeout", self.ping_timeout)?;
         super::check_range("helpers", u64::from(self.helpers), 0..=20)?;
@@ -235,7 +235,7 @@ impl Swim {
     }
 
     /// Returns how many times each update is gossiped.
-    pub fn tellings(&self) -> u16 {
+    pub(crate) fn tellings(&self) -> u16 {
         self.spec.lambda * self.log() as u16
     }
 }

@@ -40,13 +40,13 @@ pub(super) struct Step<'a> {
 }
 
 impl<'a> Step<'a> {
-    pub fn new(swim: &'a Swim, state: &'a mut State, out: &'a mut Outbox<Swim>) -> Step<'a> {
+    pub(crate) fn new(swim: &'a Swim, state: &'a mut State, out: &'a mut Outbox<Swim>) -> Step<'a> {
         Step { swim, state, out, refuted_suspects: SmallVec::new() }
     }
 
     /// Boots the member. After a restart, the member increments its incarnation number, which
     /// overrides any gossip that it is suspect or dead.
-    pub fn boot(&mut self, disk: Option<&Stable>) {
+    pub(crate) fn boot(&mut self, disk: Option<&Stable>) {
         let period = self.swim.spec.period;
         // Start the first period after a random delay, or after exactly one period if all members
         // are to act at the same time.
@@ -66,7 +66,7 @@ impl<'a> Step<'a> {
     }
 
     /// Dispatches one event to its handler, then reports any suspicions that were refuted.
-    pub fn handle(mut self, event: Event<Swim>) {
+    pub(crate) fn handle(mut self, event: Event<Swim>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, &msg),
             Event::Timeout(Timer::Period) => self.begin_period(),

@@ -36,7 +36,7 @@ pub(super) const fn periods_since_boot(period: u64) -> u64 {
 impl Step<'_> {
     /// Returns whether the probe `number` is among its sender's first after a restart. The very
     /// first is not enough, because it may be lost, or reach a member that has just restarted too.
-    pub fn is_rejoining(&self, number: u64) -> bool {
+    pub(crate) fn is_rejoining(&self, number: u64) -> bool {
         let boot_time = number >> COUNT_BITS;
         let has_restarted = boot_time != 0;
         // Allow as many probes as the number of times that an update is gossiped.
@@ -45,7 +45,7 @@ impl Step<'_> {
     }
 
     /// Sends a message that also lists every member that is suspected or declared dead.
-    pub fn send_with_failures(&mut self, to: u16, body: Body) {
+    pub(crate) fn send_with_failures(&mut self, to: u16, body: Body) {
         let mut updates = self.updates_for(to);
         let gossiped: Vec<u16> = updates.iter().map(|update| update.of).collect();
         let failed = self.state.suspects.iter().map(|(_, node)| node).chain(&self.state.dead);

@@ -14,7 +14,7 @@ use super::message::{Claim, Health, MembershipUpdate};
 
 /// What this node believes about one member of the group. The default is alive at incarnation 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Member {
+pub(crate) struct Member {
     /// The incarnation and status currently believed for this member.
     pub claim: Claim,
     /// The member's signature on its incarnation number. `None` while the incarnation is still 0.
@@ -45,7 +45,7 @@ pub struct Probe {
     /// The member being probed.
     pub target: u16,
     /// Whether an ack has arrived.
-    pub answered: bool,
+    pub(crate) answered: bool,
 }
 
 /// A member's persistent state, which is only its incarnation number. After a restart, the member
@@ -53,48 +53,48 @@ pub struct Probe {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// The highest incarnation used.
-    pub incarnation: u64,
+    pub(crate) incarnation: u64,
 }
 
 /// A write of the incarnation to persistent state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Delta {
     /// The new incarnation.
-    pub incarnation: u64,
+    pub(crate) incarnation: u64,
 }
 
 /// Volatile state of a member.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// This member's ID.
-    pub me: u16,
+    pub(crate) me: u16,
     /// This member's incarnation.
-    pub incarnation: u64,
+    pub(crate) incarnation: u64,
 
     // This member's view of the group's membership.
     /// The members, possibly including this one, whose status differs from the default. The default
     /// is alive at incarnation 0.
-    pub members: OrdMap<u16, Member>,
+    pub(crate) members: OrdMap<u16, Member>,
     /// The suspected members, as (period in which the suspicion expires, member ID), soonest first.
-    pub suspects: OrdSet<(u64, u16)>,
+    pub(crate) suspects: OrdSet<(u64, u16)>,
     /// Members declared dead.
-    pub dead: OrdSet<u16>,
+    pub(crate) dead: OrdSet<u16>,
 
     // State for gossiping membership updates.
     /// The members whose status is still being gossiped, as (times sent, member ID), least sent
     /// first.
-    pub gossip_queue: OrdSet<(u16, u16)>,
+    pub(crate) gossip_queue: OrdSet<(u16, u16)>,
 
     // State for probing other members.
     /// Number of the current period, also used as the probe number. It counts from 0 in the first
     /// boot, and from a higher number after each restart.
-    pub period: u64,
+    pub(crate) period: u64,
     /// The current period's probe.
     pub probe: Option<Probe>,
     /// Round-robin probe order, reshuffled after each pass.
-    pub order: Arc<[u16]>,
+    pub(crate) order: Arc<[u16]>,
     /// Index in `order` of the next target.
-    pub next_target: usize,
+    pub(crate) next_target: usize,
     /// Number of finished probes.
     pub probes: u64,
     /// Number of probes that got no ack.
@@ -105,7 +105,7 @@ pub struct State {
 
 impl State {
     /// Creates the initial state, in which all members are alive.
-    pub fn new(me: u16) -> State {
+    pub(crate) fn new(me: u16) -> State {
         State {
             me,
             incarnation: 0,
@@ -124,17 +124,17 @@ impl State {
     }
 
     /// Returns what this member believes about `node`.
-    pub fn member(&self, node: u16) -> Member {
+    pub(crate) fn member(&self, node: u16) -> Member {
         self.members.get(&node).copied().unwrap_or_default()
     }
 
     /// Returns whether a member is declared dead.
-    pub fn is_dead(&self, node: u16) -> bool {
+    pub(crate) fn is_dead(&self, node: u16) -> bool {
         !self.dead.is_empty() && self.dead.contains(&node)
     }
 
     /// Returns a member's current status as a membership update.
-    pub fn as_update(&self, node: u16) -> MembershipUpdate {
+    pub(crate) fn as_update(&self, node: u16) -> MembershipUpdate {
         let member = self.member(node);
         MembershipUpdate { of: node, claim: member.claim, signature: member.signature }
     }

@@ -21,7 +21,7 @@ use super::evidence::CommitSource;
 use super::message::{Commit, Message, Vote, VoteKind};
 
 /// Maximum number of decided blocks in one catch-up message.
-pub const DECISIONS_MAX: u64 = 32;
+pub(crate) const DECISIONS_MAX: u64 = 32;
 
 impl Step<'_> {
     /// Arms the retransmission timer if it is not running.

@@ -33,7 +33,7 @@ pub(super) struct Step<'a> {
 impl Step<'_> {
     /// Dispatches one event to its handler, then applies the consensus rules whose conditions now
     /// hold.
-    pub fn handle(mut self, event: Event<Tendermint>) {
+    pub(crate) fn handle(mut self, event: Event<Tendermint>) {
         match event {
             Event::Deliver { from, msg } => {
                 let Some(node) = from.node().filter(|node| *node <= self.config.nodes) else {
@@ -49,17 +49,17 @@ impl Step<'_> {
     }
 
     /// Returns the quorum size: more than two thirds of the validators.
-    pub fn quorum(&self) -> u16 {
+    pub(crate) fn quorum(&self) -> u16 {
         quorum(self.config.nodes)
     }
 
     /// Returns `f + 1`, the smallest number of validators that must include an honest one.
-    pub fn weak_quorum(&self) -> u16 {
+    pub(crate) fn weak_quorum(&self) -> u16 {
         faults_tolerated(self.config.nodes) + 1
     }
 
     /// Returns the proposer of the current round.
-    pub fn proposer(&self) -> u16 {
+    pub(crate) fn proposer(&self) -> u16 {
         self.config.proposer(self.state.height(), self.state.round)
     }
 
@@ -233,7 +233,7 @@ impl Step<'_> {
     }
 
     /// Processes the messages that were buffered for the new height.
-    pub fn process_buffered(&mut self) {
+    pub(crate) fn process_buffered(&mut self) {
         for (signer, msg) in std::mem::take(&mut self.state.early) {
             match msg {
                 Message::Propose(signed) => self.on_proposal(signer, signed),
@@ -244,7 +244,7 @@ impl Step<'_> {
     }
 
     /// Returns whether an honest validator is known to be at a later height.
-    pub fn is_behind(&self) -> bool {
+    pub(crate) fn is_behind(&self) -> bool {
         let honest_height = highest_reached(&self.state.heights, self.weak_quorum());
         honest_height.is_some_and(|height| height > self.state.height())
             || self.has_voted_at_later_height()
@@ -255,7 +255,7 @@ impl Step<'_> {
     ///
     /// A validator that has lost decided blocks to disk corruption starts no round until it has
     /// them again, because it may already have voted at this height.
-    pub fn ensure_round_started(&mut self) {
+    pub(crate) fn ensure_round_started(&mut self) {
         if !self.state.has_round_started && !self.has_voted_at_later_height() {
             self.state.has_round_started = true;
             self.arm_resend_timer();
@@ -264,21 +264,21 @@ impl Step<'_> {
     }
 
     /// Sends to every other validator.
-    pub fn broadcast(&mut self, msg: &Message) {
+    pub(crate) fn broadcast(&mut self, msg: &Message) {
         for node in (1..=self.config.nodes).filter(|node| *node != self.state.me) {
             self.out.send(Address::Node(node), msg.clone());
         }
     }
 
     /// Records in the trace whether this validator is the proposer of the current round.
-    pub fn report_role(&mut self) {
+    pub(crate) fn report_role(&mut self) {
         let is_proposer = self.proposer() == self.state.me;
         let role = if is_proposer { Role::Proposer } else { Role::Validator };
         self.out.note(ProtocolEvent::Role { role, epoch: self.state.height() });
     }
 
     /// Persists and broadcasts a vote in the current round.
-    pub fn cast_vote(&mut self, kind: VoteKind, choice: Choice) {
+    pub(crate) fn cast_vote(&mut self, kind: VoteKind, choice: Choice) {
         self.record_vote(kind, choice);
         self.persist_voting_state();
 

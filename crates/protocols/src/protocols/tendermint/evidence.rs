@@ -51,7 +51,7 @@ pub(super) enum CommitSource {
 
 /// Returns a description of the misbehavior, such as voting twice in one round, that votes `a` and
 /// `b` prove. Both must be from the same validator. Returns `None` if they do not conflict.
-pub fn convicting(a: &Vote, b: &Vote) -> Option<&'static str> {
+pub(crate) fn convicting(a: &Vote, b: &Vote) -> Option<&'static str> {
     if a.height != b.height {
         return None;
     }

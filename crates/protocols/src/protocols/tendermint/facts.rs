@@ -19,7 +19,7 @@ use crate::protocols::facts::{
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Purpose, Tally};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Proposer, Role::Validator],
     diagram: super::diagram::diagram,
     leadership: Leadership::Rotating,
@@ -59,7 +59,7 @@ fn topic(record: &Record) -> Option<Topic> {
 }
 
 /// Returns the quorum for a cluster of `nodes` validators, all of which vote.
-pub fn quorum(nodes: u16) -> Quorum {
+pub(crate) fn quorum(nodes: u16) -> Quorum {
     Quorum::of_all(nodes, blocks_and_mempool::quorum(nodes).into())
 }
 

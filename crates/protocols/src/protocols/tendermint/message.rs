@@ -15,19 +15,19 @@ use crate::protocols::message_facts::Label;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Proposal {
     /// The height of the proposed block in the chain, starting at 1.
-    pub height: u64,
+    pub(crate) height: u64,
     /// The round within `height`, starting at 0.
-    pub round: u64,
+    pub(crate) round: u64,
     /// The proposed block.
-    pub block: Arc<Block>,
+    pub(crate) block: Arc<Block>,
     /// The round in which the proposer saw a quorum prevote this block. `None` for a new block (-1
     /// in the paper).
-    pub valid_round: Option<u64>,
+    pub(crate) valid_round: Option<u64>,
 }
 
 /// The two kinds of vote in a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum VoteKind {
+pub(crate) enum VoteKind {
     /// The first vote of a round, cast in response to the proposal (`PREVOTE` in the paper).
     Prevote,
     /// The second vote of a round (`PRECOMMIT` in the paper). A quorum of precommits for a block
@@ -38,18 +38,18 @@ pub enum VoteKind {
 /// A validator's vote in one round: the paper's `PREVOTE(h, r, id(v))` or `PRECOMMIT(h, r, id(v))`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Vote {
-    pub kind: VoteKind,
-    pub height: u64,
-    pub round: u64,
+    pub(crate) kind: VoteKind,
+    pub(crate) height: u64,
+    pub(crate) round: u64,
     /// The block voted for, or `None` for nil.
-    pub block: Option<BlockId>,
+    pub(crate) block: Option<BlockId>,
     /// The earlier round that justifies this prevote, because a quorum prevoted the same block in
     /// it. This is the later of the proposal's `validRound` and the round in which the voter locked
     /// the block. `None` for a precommit, or if there is no such round.
     ///
     /// The paper's prevote has no such field. With it, two signed votes are enough to prove that a
     /// validator voted against its lock, without asking it for a justification (see `evidence.rs`).
-    pub reason: Option<u64>,
+    pub(crate) reason: Option<u64>,
 }
 
 /// A decided block and the precommits that prove the decision. A validator may adopt it regardless
@@ -61,13 +61,13 @@ pub struct Commit {
     /// The round in which the block was decided.
     pub round: u64,
     /// Precommits for the block in that round, from more than two thirds of the validators.
-    pub votes: Arc<[Signed<Vote>]>,
+    pub(crate) votes: Arc<[Signed<Vote>]>,
 }
 
 impl Commit {
     /// Returns whether at least `quorum` distinct validators in `1..=nodes` precommitted the block
     /// in this round.
-    pub fn is_proven(&self, nodes: u16, quorum: u16) -> bool {
+    pub(crate) fn is_proven(&self, nodes: u16, quorum: u16) -> bool {
         let expected = Vote {
             kind: VoteKind::Precommit,
             height: self.block.height(),
@@ -129,7 +129,7 @@ pub enum Message {
 
 impl Message {
     /// Returns the message kind and the field values to display.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         match self {
             Message::Propose(signed) => {
                 let proposal = signed.value();
@@ -166,7 +166,7 @@ impl Message {
 }
 
 /// Returns the signer's node number, or `None` if the signer is not a validator.
-pub fn signer<T>(signed: &Signed<T>, nodes: u16) -> Option<u16> {
+pub(crate) fn signer<T>(signed: &Signed<T>, nodes: u16) -> Option<u16> {
     match signed.signer() {
         Address::Node(node) if (1..=nodes).contains(&node) => Some(node),
         _ => None,
@@ -174,57 +174,57 @@ pub fn signer<T>(signed: &Signed<T>, nodes: u16) -> Option<u16> {
 }
 
 /// `block` is a shortened hash.
-pub static PROPOSAL: MessageKind = MessageKind {
+pub(crate) static PROPOSAL: MessageKind = MessageKind {
     name: "Proposal",
     glyph: '■',
     nature: MessageClass::Request,
     fields: &["height", "round", "block", "requests"],
 };
 /// A `block` field of 0 means a nil vote.
-pub static PREVOTE: MessageKind = MessageKind {
+pub(crate) static PREVOTE: MessageKind = MessageKind {
     name: "Prevote",
     glyph: '◇',
     nature: MessageClass::Control,
     fields: &["height", "round", "block"],
 };
 /// A `block` field of 0 means a nil vote.
-pub static PRECOMMIT: MessageKind = MessageKind {
+pub(crate) static PRECOMMIT: MessageKind = MessageKind {
     name: "Precommit",
     glyph: '◆',
     nature: MessageClass::Control,
     fields: &["height", "round", "block"],
 };
-pub static STATUS: MessageKind = MessageKind {
+pub(crate) static STATUS: MessageKind = MessageKind {
     name: "Status",
     glyph: '•',
     nature: MessageClass::Probe,
     fields: &["height", "round"],
 };
-pub static KNOWN: MessageKind = MessageKind {
+pub(crate) static KNOWN: MessageKind = MessageKind {
     name: "Known",
     glyph: '□',
     nature: MessageClass::Reply,
     fields: &["proposals", "votes"],
 };
-pub static DECISIONS: MessageKind = MessageKind {
+pub(crate) static DECISIONS: MessageKind = MessageKind {
     name: "Decisions",
     glyph: '▣',
     nature: MessageClass::Reply,
     fields: &["height", "count"],
 };
-pub static TESTIMONY: MessageKind = MessageKind {
+pub(crate) static TESTIMONY: MessageKind = MessageKind {
     name: "Testimony",
     glyph: '!',
     nature: MessageClass::Control,
     fields: &["height", "block", "votes"],
 };
 /// A message corrupted in transit.
-pub static GARBLED: MessageKind =
+pub(crate) static GARBLED: MessageKind =
     MessageKind { name: "Garbled", glyph: '×', nature: MessageClass::Control, fields: &[] };
 
 /// Returns the long and short display labels of a message, or `None` to display the message type's
 /// name instead.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Decisions" => ("catch-up reply", "catch-up"),
         "Prevote" if is_nil_vote(summary) => ("Prevote nil", "nil"),

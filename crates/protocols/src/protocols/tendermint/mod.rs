@@ -134,7 +134,7 @@ impl TendermintSpec {
     ///
     /// # Errors
     /// Fails if `timeout` or `delta` is out of range.
-    pub fn check(&self) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self) -> Result<(), InvalidSetting> {
         super::check_timer("timeout", self.timeout)?;
         super::check_timer("delta", self.delta)
     }
@@ -218,7 +218,7 @@ impl Tendermint {
     }
 
     /// Returns the proposer of a round, chosen round-robin (`proposer(h, r)`).
-    pub fn proposer(&self, height: u64, round: u64) -> u16 {
+    pub(crate) fn proposer(&self, height: u64, round: u64) -> u16 {
         leader_rotation::tendermint_proposer(height, round, self.nodes)
     }
 

@@ -16,10 +16,10 @@ use crate::protocols::common::blocks_and_mempool::{Block, BlockId};
 
 /// Maximum number of proposals stored per round. An honest proposer makes one, and two prove
 /// equivocation.
-pub const PROPOSALS_MAX: usize = 2;
+pub(crate) const PROPOSALS_MAX: usize = 2;
 /// Maximum number of rounds stored per height. The oldest that is not cited is evicted first. If an
 /// evicted round decided a block, this validator learns of the decision from a peer instead.
-pub const ROUNDS_MAX: usize = 128;
+pub(crate) const ROUNDS_MAX: usize = 128;
 
 /// Maximum number of distinct votes stored per validator, round and step. An honest validator casts
 /// one.
@@ -27,10 +27,10 @@ pub const ROUNDS_MAX: usize = 128;
 /// An equivocating validator counts toward each block that it votes for, as in the paper, where
 /// each rule counts all matching messages. Otherwise, validators that received its votes in
 /// different orders could never agree on which block had a quorum.
-pub const VOTES_MAX: usize = 4;
+pub(crate) const VOTES_MAX: usize = 4;
 
 /// Votes of one kind, keyed by signer.
-pub type VotesBySigner = BTreeMap<u16, SmallVec<Signed<Vote>, 1>>;
+pub(crate) type VotesBySigner = BTreeMap<u16, SmallVec<Signed<Vote>, 1>>;
 
 /// The content of a vote. The first item is the block voted for, or `None` for nil. The second,
 /// used only by prevotes, is the earlier round whose prevote quorum justifies the vote.
@@ -38,7 +38,7 @@ pub type Choice = (Option<BlockId>, Option<u64>);
 
 /// The proposals and votes of one round.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Round {
+pub(crate) struct Round {
     /// Proposals in order of arrival. An honest proposer makes only one.
     pub proposals: Vec<Signed<Proposal>>,
     pub prevotes: VotesBySigner,
@@ -49,7 +49,7 @@ pub struct Round {
 
 impl Round {
     /// Returns this round's prevotes or precommits, keyed by signer.
-    pub fn ballots(&self, kind: VoteKind) -> &VotesBySigner {
+    pub(crate) fn ballots(&self, kind: VoteKind) -> &VotesBySigner {
         match kind {
             VoteKind::Prevote => &self.prevotes,
             VoteKind::Precommit => &self.precommits,
@@ -57,7 +57,7 @@ impl Round {
     }
 
     /// Iterates over this round's prevotes and precommits.
-    pub fn votes(&self) -> impl Iterator<Item = &Signed<Vote>> {
+    pub(crate) fn votes(&self) -> impl Iterator<Item = &Signed<Vote>> {
         self.prevotes.values().chain(self.precommits.values()).flatten()
     }
 
@@ -76,7 +76,7 @@ impl Round {
     /// Adds a vote by validator `signer`. The validator's first prevote and first precommit are
     /// always stored. A further, conflicting vote is stored only if `is_block_known`, and only up
     /// to `VOTES_MAX` votes of each kind. For a nil vote, the caller sets `is_block_known`.
-    pub fn add(&mut self, signer: u16, vote: Signed<Vote>, is_block_known: bool) {
+    pub(crate) fn add(&mut self, signer: u16, vote: Signed<Vote>, is_block_known: bool) {
         let by_signer = match vote.value().kind {
             VoteKind::Prevote => &mut self.prevotes,
             VoteKind::Precommit => &mut self.precommits,
@@ -89,12 +89,12 @@ impl Round {
     }
 
     /// Returns the first vote of this kind received from validator `signer`.
-    pub fn first(&self, kind: VoteKind, signer: u16) -> Option<Signed<Vote>> {
+    pub(crate) fn first(&self, kind: VoteKind, signer: u16) -> Option<Signed<Vote>> {
         self.ballots(kind).get(&signer)?.first().copied()
     }
 
     /// Returns whether a quorum has voted, regardless of the value.
-    pub fn has_quorum(&self, kind: VoteKind, quorum: u16) -> bool {
+    pub(crate) fn has_quorum(&self, kind: VoteKind, quorum: u16) -> bool {
         self.ballots(kind).len() >= usize::from(quorum)
     }
 
@@ -130,7 +130,7 @@ impl Round {
 
     /// Returns the block that a quorum precommitted, if any, together with the precommits for it,
     /// one per signer.
-    pub fn committed(&self, quorum: u16) -> Option<(BlockId, Arc<[Signed<Vote>]>)> {
+    pub(crate) fn committed(&self, quorum: u16) -> Option<(BlockId, Arc<[Signed<Vote>]>)> {
         let block = self.quorum_block(VoteKind::Precommit, quorum, |_| true)?;
         let precommits = self.precommits.values().filter_map(|signer_votes| {
             signer_votes.iter().find(|vote| vote.value().block == Some(block))
@@ -139,7 +139,7 @@ impl Round {
     }
 
     /// Returns whether a quorum prevoted nil.
-    pub fn is_nil(&self, quorum: u16) -> bool {
+    pub(crate) fn is_nil(&self, quorum: u16) -> bool {
         let nil_voters = self
             .prevotes
             .values()
@@ -148,25 +148,25 @@ impl Round {
     }
 
     /// Finds a proposed block by its hash.
-    pub fn block(&self, id: BlockId) -> Option<&Arc<Block>> {
+    pub(crate) fn block(&self, id: BlockId) -> Option<&Arc<Block>> {
         self.proposals.iter().map(|signed| &signed.value().block).find(|block| block.id() == id)
     }
 }
 
 /// The proposals and votes received for one height, keyed by round number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Rounds(BTreeMap<u64, Round>);
+pub(crate) struct Rounds(BTreeMap<u64, Round>);
 
 impl Rounds {
     /// Returns a round, or `None` if no messages are stored for it.
-    pub fn get(&self, round: u64) -> Option<&Round> {
+    pub(crate) fn get(&self, round: u64) -> Option<&Round> {
         self.0.get(&round)
     }
 
     /// Returns the stored messages of `round` for modification, creating an empty entry if
     /// necessary. If `ROUNDS_MAX` rounds are already stored, first evicts another one.
     /// `valid_round` is the last round in which this validator saw a prevote quorum.
-    pub fn open(&mut self, round: u64, valid_round: Option<u64>) -> &mut Round {
+    pub(crate) fn open(&mut self, round: u64, valid_round: Option<u64>) -> &mut Round {
         let needs_room = self.0.len() >= ROUNDS_MAX && !self.0.contains_key(&round);
         if needs_room && let Some(evicted) = self.least_needed(valid_round) {
             self.0.remove(&evicted);
@@ -187,7 +187,7 @@ impl Rounds {
     /// Determines, for each round, which block has a quorum of prevotes (a "polka"). A prevote may
     /// cite an earlier round as its justification. It then counts only once that earlier round is
     /// known to have a quorum for the same block.
-    pub fn settle(&mut self, quorum: u16) {
+    pub(crate) fn settle(&mut self, quorum: u16) {
         let mut earlier_polkas: SmallVec<(u64, BlockId), 4> = SmallVec::new();
         for (round, received) in &mut self.0 {
             if received.polka.is_none() {
@@ -202,27 +202,27 @@ impl Rounds {
     }
 
     /// Returns the block that a quorum prevoted in a round.
-    pub fn polka(&self, round: u64) -> Option<BlockId> {
+    pub(crate) fn polka(&self, round: u64) -> Option<BlockId> {
         self.get(round)?.polka
     }
 
     /// Iterates over the rounds in ascending order.
-    pub fn iter(&self) -> impl Iterator<Item = (u64, &Round)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (u64, &Round)> {
         self.0.iter().map(|(round, received)| (*round, received))
     }
 
     /// Finds a proposed block by its hash.
-    pub fn block(&self, id: BlockId) -> Option<&Arc<Block>> {
+    pub(crate) fn block(&self, id: BlockId) -> Option<&Arc<Block>> {
         self.0.values().find_map(|round| round.block(id))
     }
 
     /// Iterates over the votes of one validator.
-    pub fn votes_of(&self, node: u16) -> impl Iterator<Item = &Signed<Vote>> {
+    pub(crate) fn votes_of(&self, node: u16) -> impl Iterator<Item = &Signed<Vote>> {
         self.0.values().flat_map(move |round| round.votes_of(node))
     }
 
     /// Returns all prevotes for any of `blocks`.
-    pub fn prevotes_for(&self, blocks: &[BlockId]) -> Arc<[Signed<Vote>]> {
+    pub(crate) fn prevotes_for(&self, blocks: &[BlockId]) -> Arc<[Signed<Vote>]> {
         let prevotes = self.0.values().flat_map(|round| round.prevotes.values().flatten());
         prevotes
             .filter(|vote| vote.value().block.is_some_and(|id| blocks.contains(&id)))
@@ -231,12 +231,12 @@ impl Rounds {
     }
 
     /// Returns the votes of all rounds.
-    pub fn all_votes(&self) -> Arc<[Signed<Vote>]> {
+    pub(crate) fn all_votes(&self) -> Arc<[Signed<Vote>]> {
         self.0.values().flat_map(Round::votes).copied().collect()
     }
 
     /// Removes a validator's votes from one round.
-    pub fn forget(&mut self, round: u64, node: u16) {
+    pub(crate) fn forget(&mut self, round: u64, node: u16) {
         let Some(received) = self.0.get_mut(&round) else { return };
         received.prevotes.remove(&node);
         received.precommits.remove(&node);
@@ -247,7 +247,7 @@ impl Rounds {
     }
 
     /// Removes all rounds.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.0.clear();
     }
 }

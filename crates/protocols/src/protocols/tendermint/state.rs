@@ -33,7 +33,7 @@ pub enum Phase {
 
 impl Phase {
     /// Returns the step's name as the Tendermint paper spells it, such as "prevote".
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Phase::Propose => "propose",
             Phase::Prevote => "prevote",
@@ -47,17 +47,17 @@ impl Phase {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct VotingState {
     /// The height that this state applies to.
-    pub height: u64,
+    pub(crate) height: u64,
     /// The latest round in which the validator proposed or voted.
-    pub round: u64,
+    pub(crate) round: u64,
     /// The step (propose, prevote or precommit) that the validator reached in `round`.
-    pub phase: Phase,
+    pub(crate) phase: Phase,
     /// Whether the validator has proposed a block in `round`.
-    pub proposed: bool,
+    pub(crate) proposed: bool,
     /// The prevote that the validator cast in `round`, if any.
-    pub prevote: Option<Choice>,
+    pub(crate) prevote: Option<Choice>,
     /// The precommit that the validator cast in `round`, if any.
-    pub precommit: Option<Choice>,
+    pub(crate) precommit: Option<Choice>,
     /// The last block that the validator precommitted, and the round of that precommit
     /// (`lockedValue` and `lockedRound` in the paper).
     pub locked: Option<(u64, Arc<Block>)>,
@@ -70,7 +70,7 @@ pub struct VotingState {
     /// and locked validators could then never move to another block.
     ///
     /// The copy on disk also holds the precommits received for the round before `round`.
-    pub justifying_prevotes: Arc<[Signed<Vote>]>,
+    pub(crate) justifying_prevotes: Arc<[Signed<Vote>]>,
 }
 
 impl VotingState {
@@ -83,9 +83,9 @@ impl VotingState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// Voting state for the current height.
-    pub voting_state: VotingState,
+    pub(crate) voting_state: VotingState,
     /// The decided blocks with their proofs, starting at height 1.
-    pub chain: Vector<Arc<Commit>>,
+    pub(crate) chain: Vector<Arc<Commit>>,
 }
 
 /// A change to the durable state.
@@ -99,7 +99,7 @@ pub enum Delta {
 
 impl Delta {
     /// Applies the change to `stable`.
-    pub fn persist(&self, stable: &mut Stable) {
+    pub(crate) fn persist(&self, stable: &mut Stable) {
         match self {
             Delta::Promise(promise) => stable.voting_state = promise.clone(),
             Delta::Decided(commit) => {
@@ -119,7 +119,7 @@ pub struct DecidedBlock {
     pub commit: Arc<Commit>,
     /// All votes for this height received before the decision, kept as fork evidence. After a
     /// restart, only the commit's own votes remain.
-    pub votes: Arc<[Signed<Vote>]>,
+    pub(crate) votes: Arc<[Signed<Vote>]>,
 }
 
 /// A validator's volatile state, which is lost in a crash.
@@ -127,62 +127,62 @@ pub struct DecidedBlock {
 #[expect(clippy::struct_excessive_bools, reason = "the paper has a `first time` rule for each")]
 pub struct State {
     /// This validator's node number.
-    pub me: u16,
+    pub(crate) me: u16,
     pub(super) own_vote: OwnVote,
 
     // The decided chain and the state machine that it drives.
     /// The decided blocks, starting at height 1.
     pub chain: Vector<DecidedBlock>,
     /// Total number of requests in the decided blocks. Each request counts as one log entry.
-    pub slots: u64,
+    pub(crate) slots: u64,
     /// The key-value store to which decided requests are applied.
-    pub store: Store,
+    pub(crate) store: Store,
 
     // Consensus state for the height being decided.
     /// The validator's own votes and lock.
     pub voting_state: VotingState,
     /// The current round.
-    pub round: u64,
+    pub(crate) round: u64,
     /// The step (propose, prevote or precommit) that the validator has reached in the current
     /// round.
-    pub phase: Phase,
+    pub(crate) phase: Phase,
     /// Whether the current round has started. Round 0 starts once there is a request to propose, or
     /// a proposal or vote for this height has arrived. So does a later round in an idle cluster.
-    pub has_round_started: bool,
+    pub(crate) has_round_started: bool,
     /// Proposals and votes received for this height.
-    pub rounds: Rounds,
+    pub(crate) rounds: Rounds,
     /// Whether the validator has already acted on a quorum of prevotes (a "polka") for this round's
     /// proposal. Line 36 of the paper's algorithm applies only once per round.
-    pub saw_polka: bool,
+    pub(crate) saw_polka: bool,
     /// Whether this round's prevote timeout has been started, which happens once a quorum has
     /// prevoted (algorithm 1, line 34).
-    pub waits_prevotes: bool,
+    pub(crate) waits_prevotes: bool,
     /// Whether this round's precommit timeout has been started, which happens once a quorum has
     /// precommitted (algorithm 1, line 47).
-    pub waits_precommits: bool,
+    pub(crate) waits_precommits: bool,
 
     // Pending requests, buffered messages and catch-up state.
     /// Requests waiting to be proposed (the mempool).
-    pub pool: Pool,
+    pub(crate) pool: Pool,
     /// Buffered messages for the next height, each with its signer.
-    pub early: Vec<(u16, Message)>,
+    pub(crate) early: Vec<(u16, Message)>,
     /// The highest round of this height seen from each validator.
-    pub ahead: BTreeMap<u16, u64>,
+    pub(crate) ahead: BTreeMap<u16, u64>,
     /// The highest height seen from each validator.
-    pub heights: BTreeMap<u16, u64>,
+    pub(crate) heights: BTreeMap<u16, u64>,
     /// Whether the resend timer is armed.
-    pub is_resend_timer_armed: bool,
+    pub(crate) is_resend_timer_armed: bool,
 
     // Evidence of misbehavior and forks.
     /// Validators that this one has reported for misbehavior.
-    pub accused: BTreeSet<u16>,
+    pub(crate) accused: BTreeSet<u16>,
     /// The lowest height at which the chain is known to have forked.
-    pub fork: Option<u64>,
+    pub(crate) fork: Option<u64>,
 }
 
 impl State {
     /// Creates the state of a validator with an empty disk.
-    pub fn new(me: u16) -> State {
+    pub(crate) fn new(me: u16) -> State {
         State {
             me,
             own_vote: OwnVote::default(),
@@ -211,7 +211,7 @@ impl State {
     /// its commit votes or its predecessor. That block and all later ones must be fetched again.
     ///
     /// Returns one log entry per restored request, and whether a corrupt block was found.
-    pub fn restore(&mut self, disk: &Stable) -> (Vec<Slot>, bool) {
+    pub(crate) fn restore(&mut self, disk: &Stable) -> (Vec<Slot>, bool) {
         let mut entries = Vec::new();
         let mut is_corrupt = false;
         for commit in &disk.chain {
@@ -233,12 +233,12 @@ impl State {
     }
 
     /// Returns the current height, which is the first undecided one.
-    pub fn height(&self) -> u64 {
+    pub(crate) fn height(&self) -> u64 {
         self.chain.len() as u64 + 1
     }
 
     /// Returns the hash of the last decided block.
-    pub fn tip(&self) -> BlockId {
+    pub(crate) fn tip(&self) -> BlockId {
         self.chain.last().map_or(BlockId::GENESIS, |decided| decided.commit.block.id())
     }
 
@@ -247,7 +247,7 @@ impl State {
     }
 
     /// Returns the decision at `height`.
-    pub fn decided(&self, height: u64) -> Option<&DecidedBlock> {
+    pub(crate) fn decided(&self, height: u64) -> Option<&DecidedBlock> {
         let index = usize::try_from(height.checked_sub(1)?).ok()?;
         self.chain.get(index)
     }
@@ -259,7 +259,7 @@ impl State {
 
     /// Returns the last round of this height in which the validator saw a quorum prevote a proposed
     /// block (`validRound` in the paper).
-    pub fn valid_round(&self) -> Option<u64> {
+    pub(crate) fn valid_round(&self) -> Option<u64> {
         self.voting_state.valid.as_ref().map(|(round, _)| *round)
     }
 
@@ -283,7 +283,7 @@ impl State {
     }
 
     /// Returns this validator's address.
-    pub fn address(&self) -> Address {
+    pub(crate) fn address(&self) -> Address {
         Address::Node(self.me)
     }
 }
@@ -291,7 +291,7 @@ impl State {
 /// Returns the highest round or height that at least `count` validators have reached. `progress`
 /// maps each validator to its round or height. With a `count` of `f + 1`, the result has been
 /// reached by at least one honest validator.
-pub fn highest_reached(progress: &BTreeMap<u16, u64>, count: u16) -> Option<u64> {
+pub(crate) fn highest_reached(progress: &BTreeMap<u16, u64>, count: u16) -> Option<u64> {
     let mut descending: smallvec::SmallVec<u64, 16> = progress.values().copied().collect();
     descending.sort_unstable_by(|a, b| b.cmp(a));
     descending.get(usize::from(count).checked_sub(1)?).copied()

@@ -17,7 +17,7 @@ use crate::protocols::common::transaction_participant;
 use crate::protocols::facts::{Facts, Leadership, Notice, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose, Tally};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Coordinator, Role::Participant],
     diagram: super::diagram::diagram,
     leadership: Leadership::Fixed,

@@ -64,7 +64,7 @@ pub enum Message {
 
 impl Message {
     /// Returns the message kind and the field values to display.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         match *self {
             Message::Prepare(transaction, write) => {
                 summary(&PREPARE, transaction, [write.key, write.value])
@@ -145,34 +145,40 @@ const fn kind(
     MessageKind { name, glyph, nature: class, fields }
 }
 
-pub static PREPARE: MessageKind =
+pub(crate) static PREPARE: MessageKind =
     kind("Prepare", '◇', MessageClass::Request, &["client", "call", "key", "value"]);
 /// A YES vote.
-pub static VOTE_YES: MessageKind = kind("VoteYes", '◆', MessageClass::Reply, TRANSACTION_FIELDS);
+pub(crate) static VOTE_YES: MessageKind =
+    kind("VoteYes", '◆', MessageClass::Reply, TRANSACTION_FIELDS);
 /// A NO vote.
-pub static VOTE_NO: MessageKind = kind("VoteNo", '×', MessageClass::Reply, TRANSACTION_FIELDS);
-pub static PRE_COMMIT: MessageKind = kind("PreCommit", '△', MessageClass::Control, ROUND_FIELDS);
-pub static PRE_ACK: MessageKind = kind("PreAck", '▲', MessageClass::Reply, ROUND_FIELDS);
+pub(crate) static VOTE_NO: MessageKind =
+    kind("VoteNo", '×', MessageClass::Reply, TRANSACTION_FIELDS);
+pub(crate) static PRE_COMMIT: MessageKind =
+    kind("PreCommit", '△', MessageClass::Control, ROUND_FIELDS);
+pub(crate) static PRE_ACK: MessageKind = kind("PreAck", '▲', MessageClass::Reply, ROUND_FIELDS);
 /// A commit outcome.
-pub static COMMIT: MessageKind = kind("Commit", '■', MessageClass::Control, TRANSACTION_FIELDS);
+pub(crate) static COMMIT: MessageKind =
+    kind("Commit", '■', MessageClass::Control, TRANSACTION_FIELDS);
 /// An abort outcome.
-pub static ABORT: MessageKind = kind("Abort", '▢', MessageClass::Control, TRANSACTION_FIELDS);
-pub static ACK: MessageKind = kind("Ack", '□', MessageClass::Reply, TRANSACTION_FIELDS);
-pub static STATE_REQUEST: MessageKind =
+pub(crate) static ABORT: MessageKind =
+    kind("Abort", '▢', MessageClass::Control, TRANSACTION_FIELDS);
+pub(crate) static ACK: MessageKind = kind("Ack", '□', MessageClass::Reply, TRANSACTION_FIELDS);
+pub(crate) static STATE_REQUEST: MessageKind =
     kind("StateRequest", '?', MessageClass::Request, ROUND_FIELDS);
 /// A `StateReply` from an operational participant.
-pub static STATE_REPLY: MessageKind = kind("StateReply", '~', MessageClass::Reply, STATE_FIELDS);
+pub(crate) static STATE_REPLY: MessageKind =
+    kind("StateReply", '~', MessageClass::Reply, STATE_FIELDS);
 /// A `StateReply` from a recovering participant.
-pub static STATE_RECOVERING: MessageKind =
+pub(crate) static STATE_RECOVERING: MessageKind =
     kind("StateRecovering", '~', MessageClass::Reply, STATE_FIELDS);
-pub static DECISION_REQUEST: MessageKind =
+pub(crate) static DECISION_REQUEST: MessageKind =
     kind("DecisionRequest", '?', MessageClass::Request, TRANSACTION_FIELDS);
-pub static STILL_IN_DOUBT: MessageKind =
+pub(crate) static STILL_IN_DOUBT: MessageKind =
     kind("StillInDoubt", '~', MessageClass::Reply, STATE_FIELDS);
 
 /// Returns the long and short labels that the UI shows for a message, or `None` to use the name of
 /// its kind.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Ack" => ("ack", "ack"),
         "VoteYes" => ("vote yes", "vote yes"),

@@ -182,7 +182,7 @@ impl ThreePhaseCommitSpec {
     /// # Errors
     /// Fails if the coordinator is not in the cluster, a timeout is out of range, or
     /// `decision_timeout` does not exceed the coordinator's timeouts.
-    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         require_cluster_node("coordinator", self.coordinator, nodes)?;
         super::check_timer_range("vote_timeout", &self.vote_timeout)?;
         super::check_timer_range("reply_timeout", &self.reply_timeout)?;
@@ -203,8 +203,8 @@ impl ThreePhaseCommitSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ThreePhaseCommit {
     /// Number of nodes, including the coordinator.
-    pub nodes: u16,
-    pub spec: ThreePhaseCommitSpec,
+    pub(crate) nodes: u16,
+    pub(crate) spec: ThreePhaseCommitSpec,
 }
 
 /// A node's timers, each for one transaction.
@@ -228,12 +228,12 @@ pub enum Timer {
 pub struct Stable {
     /// This node's key-value store, prepared transactions and known transaction outcomes. A
     /// coordinator uses only the outcomes.
-    pub records: Records,
+    pub(crate) records: Records,
     /// Coordinator only: transactions that have started but are undecided.
-    pub begun: OrdSet<CallId>,
+    pub(crate) begun: OrdSet<CallId>,
     /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
     /// by request ID, with the attempt number set to 0.
-    pub reported_outcomes: Outcomes,
+    pub(crate) reported_outcomes: Outcomes,
 }
 
 /// A change to the durable state.
@@ -249,7 +249,7 @@ pub enum Delta {
 
 /// The coordinator's state for an undecided transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum CoordinatorState {
+pub(crate) enum CoordinatorState {
     /// Waiting for votes. Contains the participants that voted YES.
     Voting(BTreeSet<u16>),
     /// All voted YES. Contains the participants that acknowledged `PreCommit`.
@@ -259,7 +259,7 @@ pub enum CoordinatorState {
 /// The state of a participant that has taken over a transaction as backup coordinator (the
 /// termination protocol).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct BackupCoordinator {
+pub(crate) struct BackupCoordinator {
     /// The round of the termination protocol that this backup coordinator leads. Later rounds
     /// override earlier ones.
     pub ballot: Ballot,
@@ -274,41 +274,41 @@ pub struct BackupCoordinator {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// This node's number.
-    pub me: u16,
+    pub(crate) me: u16,
     /// This node's key-value store, prepared transactions and known transaction outcomes. A
     /// coordinator uses only the outcomes.
     pub records: Records,
 
     // State used only by participants.
     /// Locked keys and the reads waiting for them.
-    pub locks: Locks,
+    pub(crate) locks: Locks,
     /// For each transaction in doubt, the latest round that this participant has joined. Each
     /// takeover by a backup coordinator starts a new round, and messages from earlier rounds are
     /// rejected.
-    pub joined_rounds: OrdMap<CallId, Ballot>,
+    pub(crate) joined_rounds: OrdMap<CallId, Ballot>,
     /// Transactions for which this participant is the backup coordinator.
-    pub backup_coordinators: OrdMap<CallId, BackupCoordinator>,
+    pub(crate) backup_coordinators: OrdMap<CallId, BackupCoordinator>,
 
     // State used only by the coordinator.
     /// Undecided transactions that this node coordinates.
-    pub undecided: OrdMap<CallId, CoordinatorState>,
+    pub(crate) undecided: OrdMap<CallId, CoordinatorState>,
     /// Decided transactions that still await acks, each with the participants that have
     /// acknowledged.
-    pub awaiting_acks: OrdMap<CallId, BTreeSet<u16>>,
+    pub(crate) awaiting_acks: OrdMap<CallId, BTreeSet<u16>>,
     /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
     /// by request ID, with the attempt number set to 0.
-    pub reported_outcomes: Outcomes,
+    pub(crate) reported_outcomes: Outcomes,
     /// Participants suspected of having crashed.
-    pub suspected: BTreeSet<Address>,
+    pub(crate) suspected: BTreeSet<Address>,
 
     // State used by both the coordinator and participants.
     /// Transactions whose outcome this node must learn from other nodes, for example after a
     /// restart. Each has a map of the replies from other restarted nodes: node number to the
     /// transaction phase in that node's log.
-    pub recovering: OrdMap<CallId, BTreeMap<u16, Phase>>,
+    pub(crate) recovering: OrdMap<CallId, BTreeMap<u16, Phase>>,
     /// Trace events for votes and outcomes, held back until the corresponding disk write is
     /// durable.
-    pub deferred_events: DeferredEvents,
+    pub(crate) deferred_events: DeferredEvents,
 }
 
 impl State {

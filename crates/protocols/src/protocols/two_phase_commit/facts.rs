@@ -17,7 +17,7 @@ use crate::protocols::common::topic::Topic;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose, Tally};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Coordinator, Role::Participant],
     diagram: super::diagram::diagram,
     leadership: Leadership::Fixed,
@@ -42,7 +42,7 @@ pub static FACTS: Facts = Facts {
 
 /// Returns the quorum of atomic commit: a write needs the coordinator and every participant's vote.
 /// Every node has all the data, so a read needs only one.
-pub fn quorum(nodes: u16) -> Quorum {
+pub(crate) fn quorum(nodes: u16) -> Quorum {
     Quorum { to_read: 1, ..Quorum::of_all(nodes, nodes.into()) }
 }
 

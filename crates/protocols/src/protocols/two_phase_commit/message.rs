@@ -43,7 +43,7 @@ impl Message {
     }
 
     /// Returns the message kind and the field values to display.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         let (kind, transaction) = match *self {
             Message::Prepare(transaction, write) => {
                 let [client, serial, ..] = transaction_fields(transaction);
@@ -71,53 +71,53 @@ const fn transaction_fields(transaction: CallId) -> [u64; 4] {
 /// Names of the fields that identify a transaction.
 const TRANSACTION_FIELDS: &[&str] = &["client", "call", "attempt"];
 
-pub static PREPARE: MessageKind = MessageKind {
+pub(crate) static PREPARE: MessageKind = MessageKind {
     name: "Prepare",
     glyph: '◇',
     nature: MessageClass::Request,
     fields: &["client", "call", "key", "value"],
 };
 /// A YES vote.
-pub static VOTE_YES: MessageKind = MessageKind {
+pub(crate) static VOTE_YES: MessageKind = MessageKind {
     name: "VoteYes",
     glyph: '◆',
     nature: MessageClass::Reply,
     fields: TRANSACTION_FIELDS,
 };
 /// A NO vote.
-pub static VOTE_NO: MessageKind = MessageKind {
+pub(crate) static VOTE_NO: MessageKind = MessageKind {
     name: "VoteNo",
     glyph: '×',
     nature: MessageClass::Reply,
     fields: TRANSACTION_FIELDS,
 };
 /// A commit outcome.
-pub static COMMIT: MessageKind = MessageKind {
+pub(crate) static COMMIT: MessageKind = MessageKind {
     name: "Commit",
     glyph: '■',
     nature: MessageClass::Control,
     fields: TRANSACTION_FIELDS,
 };
 /// An abort outcome.
-pub static ABORT: MessageKind = MessageKind {
+pub(crate) static ABORT: MessageKind = MessageKind {
     name: "Abort",
     glyph: '▢',
     nature: MessageClass::Control,
     fields: TRANSACTION_FIELDS,
 };
-pub static ACK: MessageKind = MessageKind {
+pub(crate) static ACK: MessageKind = MessageKind {
     name: "Ack",
     glyph: '□',
     nature: MessageClass::Reply,
     fields: TRANSACTION_FIELDS,
 };
-pub static DECISION_REQUEST: MessageKind = MessageKind {
+pub(crate) static DECISION_REQUEST: MessageKind = MessageKind {
     name: "DecisionRequest",
     glyph: '?',
     nature: MessageClass::Request,
     fields: TRANSACTION_FIELDS,
 };
-pub static UNCERTAIN: MessageKind = MessageKind {
+pub(crate) static UNCERTAIN: MessageKind = MessageKind {
     name: "Uncertain",
     glyph: '~',
     nature: MessageClass::Reply,
@@ -126,7 +126,7 @@ pub static UNCERTAIN: MessageKind = MessageKind {
 
 /// Returns the long and short labels that the UI shows for a message, or `None` to use the name of
 /// its kind.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Ack" => ("ack", "ack"),
         "VoteYes" => ("vote yes", "vote yes"),

@@ -223,7 +223,7 @@ impl TwoPhaseCommitSpec {
     ///
     /// # Errors
     /// Fails if a setting names a node outside the cluster, or if a value is out of range.
-    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         require_cluster_node("coordinator", self.coordinator, nodes)?;
         if let Some(address) = self.heuristic_by {
             require_cluster_node("heuristic_by", address, nodes)?;
@@ -240,8 +240,8 @@ impl TwoPhaseCommitSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TwoPhaseCommit {
     /// Number of nodes, including the coordinator.
-    pub nodes: u16,
-    pub spec: TwoPhaseCommitSpec,
+    pub(crate) nodes: u16,
+    pub(crate) spec: TwoPhaseCommitSpec,
 }
 
 /// A node's timers, each for one transaction.
@@ -260,12 +260,12 @@ pub enum Timer {
 pub struct Stable {
     /// This node's key-value store, prepared transactions and known transaction outcomes. A
     /// coordinator uses only the outcomes.
-    pub records: Records,
+    pub(crate) records: Records,
     /// Coordinator only: committed transactions that still await acknowledgements.
-    pub committed: OrdSet<CallId>,
+    pub(crate) committed: OrdSet<CallId>,
     /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
     /// by request ID, with the attempt number set to 0.
-    pub reported_outcomes: Outcomes,
+    pub(crate) reported_outcomes: Outcomes,
 }
 
 /// A change to the durable state.
@@ -284,7 +284,7 @@ pub enum Delta {
 
 /// A transaction that the coordinator has not decided.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Active {
+pub(crate) struct Active {
     /// The key and value that the transaction writes.
     pub write: Write,
     /// Participants that have voted YES.
@@ -295,32 +295,32 @@ pub struct Active {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// This node's number.
-    pub me: u16,
+    pub(crate) me: u16,
     /// This node's key-value store, prepared transactions and known transaction outcomes. A
     /// coordinator uses only the outcomes.
-    pub records: Records,
+    pub(crate) records: Records,
 
     // State used only by participants.
     /// Locked keys and the reads waiting for them.
-    pub locks: Locks,
+    pub(crate) locks: Locks,
     /// Number of decision timeouts so far for each transaction in doubt.
-    pub decision_timeouts: OrdMap<CallId, u16>,
+    pub(crate) decision_timeouts: OrdMap<CallId, u16>,
 
     // State used only by the coordinator.
     /// Undecided transactions.
-    pub active: OrdMap<CallId, Active>,
+    pub(crate) active: OrdMap<CallId, Active>,
     /// Committed transactions, each with the participants that have acknowledged it.
-    pub committed: OrdMap<CallId, BTreeSet<u16>>,
+    pub(crate) committed: OrdMap<CallId, BTreeSet<u16>>,
     /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
     /// by request ID, with the attempt number set to 0.
-    pub reported_outcomes: Outcomes,
+    pub(crate) reported_outcomes: Outcomes,
     /// Participants suspected because their votes timed out.
-    pub suspected: BTreeSet<Address>,
+    pub(crate) suspected: BTreeSet<Address>,
 
     // State used by both the coordinator and participants.
     /// Trace events for votes and outcomes, held back until the corresponding disk write is
     /// durable.
-    pub deferred_events: DeferredEvents,
+    pub(crate) deferred_events: DeferredEvents,
 }
 
 impl State {

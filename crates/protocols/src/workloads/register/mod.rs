@@ -44,13 +44,13 @@ pub use spec::With;
 
 /// Maximum number of open requests per client. At the limit the client skips new requests, like an
 /// exhausted connection pool.
-pub const OPEN_CALLS_MAX: usize = CallId::OPEN_MAX;
+pub(crate) const OPEN_CALLS_MAX: usize = CallId::OPEN_MAX;
 /// Maximum number of redirects that one attempt follows, to break redirect loops.
-pub const HOPS_MAX: u8 = 3;
+pub(crate) const HOPS_MAX: u8 = 3;
 
 /// First serial number of the extra requests that a traffic surge or burst adds. Scheduled requests
 /// use the numbers below it.
-pub const EXTRA_SERIALS: u32 = CallId::SERIES;
+pub(crate) const EXTRA_SERIALS: u32 = CallId::SERIES;
 
 /// Size of the block of values that only one client may write, which keeps all written values
 /// unique. A client that uses up its block moves on to another.
@@ -134,7 +134,12 @@ pub struct RegisterClient {
 
 impl RegisterClient {
     /// Creates client `number` of a workload, for a cluster of `node_count` nodes.
-    pub fn new(number: u16, spec: &RegisterSpec, node_count: u16, with: With) -> RegisterClient {
+    pub(crate) fn new(
+        number: u16,
+        spec: &RegisterSpec,
+        node_count: u16,
+        with: With,
+    ) -> RegisterClient {
         // The clients share the workload's rate equally.
         let interval_micros =
             (u64::from(spec.clients) * 1_000_000).checked_div(u64::from(spec.rate_per_second));
@@ -167,14 +172,14 @@ impl RegisterClient {
     /// Sets which nodes a request is sent to and how many matching responses it needs, as the
     /// protocol requires.
     #[must_use]
-    pub fn calling(mut self, calls: RequestRouting) -> RegisterClient {
+    pub(crate) fn calling(mut self, calls: RequestRouting) -> RegisterClient {
         self.call_policy = calls;
         self
     }
 
     /// Returns the number of open requests.
     #[cfg(test)]
-    pub fn open(&self) -> usize {
+    pub(crate) fn open(&self) -> usize {
         self.open.len()
     }
 
@@ -559,14 +564,14 @@ impl Client for RegisterClient {
 }
 
 /// Name of the switch for retries.
-pub const RETRY: &str = "retry";
+pub(crate) const RETRY: &str = "retry";
 /// Name of the switch for exponential backoff between retries.
-pub const BACKOFF: &str = "backoff";
+pub(crate) const BACKOFF: &str = "backoff";
 /// Name of the switch that randomises retry delays.
-pub const JITTER: &str = "jitter";
+pub(crate) const JITTER: &str = "jitter";
 /// Name of the switch for the retry budget.
 pub const BUDGET: &str = "retry_budget";
 /// Name of the switch for per-attempt timeouts.
-pub const TIMEOUT: &str = "timeout";
+pub(crate) const TIMEOUT: &str = "timeout";
 /// Name of the switch for the circuit breaker.
 pub const BREAKER: &str = "circuit_breaker";

@@ -217,7 +217,7 @@ impl DirectedRun<'_> {
     /// Stops the clock and accepts a line. The script's lines all arrive at time zero, and are
     /// queued. A later line is a manual command: it runs at once, and cancels the rest of the
     /// script.
-    pub fn receive(&mut self, script_line: ScriptLine) {
+    pub(crate) fn receive(&mut self, script_line: ScriptLine) {
         self.stop_clock();
         if self.kernel.now == Instant::ZERO {
             self.silence_clients();
@@ -230,7 +230,7 @@ impl DirectedRun<'_> {
 
     /// Takes one step: processes an event, begins the next action or ends a `wait`. Returns `false`
     /// if there is nothing to do.
-    pub fn advance(&mut self) -> bool {
+    pub(crate) fn advance(&mut self) -> bool {
         let Some(at) = self.director.next_at(self.kernel) else { return false };
         let time_before = self.kernel.now;
         let events_before = self.kernel.event_count;

@@ -20,7 +20,7 @@ use crate::trace::EventId;
 
 /// An active fault that drops a fraction of a node's outgoing or incoming messages.
 #[derive(Clone, Copy, Debug)]
-pub struct Omission {
+pub(crate) struct Omission {
     pub fault: FaultId,
     pub applied: EventId,
     pub direction: Direction,
@@ -29,7 +29,7 @@ pub struct Omission {
 
 /// An active fault that adds processing time to each event.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveSlowdown {
+pub(crate) struct ActiveSlowdown {
     pub fault: FaultId,
     pub applied: EventId,
     pub extra_time: Span,
@@ -38,7 +38,7 @@ pub struct ActiveSlowdown {
 /// An active fault that changes which writes a disk keeps in a crash. If there are several, the one
 /// that loses the most data applies.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveDurabilityFault {
+pub(crate) struct ActiveDurabilityFault {
     pub fault: FaultId,
     pub applied: EventId,
     pub durability: CrashDurability,
@@ -46,7 +46,7 @@ pub struct ActiveDurabilityFault {
 
 /// An active fault on disk writes. Delays from several faults add up.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveWriteFault {
+pub(crate) struct ActiveWriteFault {
     pub fault: FaultId,
     pub applied: EventId,
     pub kind: DiskFault,
@@ -54,7 +54,7 @@ pub struct ActiveWriteFault {
 
 /// An active clock drift. Drifts from several faults add up.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveDrift {
+pub(crate) struct ActiveDrift {
     pub fault: FaultId,
     pub applied: EventId,
     pub ppm: i32,
@@ -62,7 +62,7 @@ pub struct ActiveDrift {
 
 /// An active fault that drops or delays a fraction of client requests.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveGrayFault {
+pub(crate) struct ActiveGrayFault {
     pub fault: FaultId,
     pub applied: EventId,
     pub rate: Rate,
@@ -72,7 +72,7 @@ pub struct ActiveGrayFault {
 
 /// An active fault that rejects a fraction of a service's requests.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveRejection {
+pub(crate) struct ActiveRejection {
     pub fault: FaultId,
     pub applied: EventId,
     pub rate: Rate,
@@ -81,7 +81,7 @@ pub struct ActiveRejection {
 
 /// An active fault that returns stale or wrong values for a fraction of the keys.
 #[derive(Clone, Debug)]
-pub struct ActiveContentFault {
+pub(crate) struct ActiveContentFault {
     pub fault: FaultId,
     pub applied: EventId,
     pub key_fraction: Rate,
@@ -91,14 +91,14 @@ pub struct ActiveContentFault {
 
 /// An active fault that lets messages leave before preceding writes are durable.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveEarlySend {
+pub(crate) struct ActiveEarlySend {
     pub fault: FaultId,
     pub applied: EventId,
 }
 
 /// An active fault that pauses or crashes a node.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveProcessFault {
+pub(crate) struct ActiveProcessFault {
     pub fault: FaultId,
     pub applied: EventId,
     pub state: ProcessState,
@@ -106,7 +106,7 @@ pub struct ActiveProcessFault {
 
 /// An active fault that overrides an on/off protocol setting on one node.
 #[derive(Clone, Debug)]
-pub struct SwitchOverride {
+pub(crate) struct SwitchOverride {
     pub fault: FaultId,
     pub applied: EventId,
     /// The setting's name, or `None` for the protocol's first setting.
@@ -118,7 +118,7 @@ pub struct SwitchOverride {
 impl SwitchOverride {
     /// Finds the setting that this fault names in `switches`, and overrides its value. If the fault
     /// names no setting, the first one is overridden.
-    pub fn apply(&self, switches: Vec<(&'static str, &mut bool)>) {
+    pub(crate) fn apply(&self, switches: Vec<(&'static str, &mut bool)>) {
         let is_meant = |name| self.switch.as_ref().is_none_or(|switch| switch == name);
         if let Some((_, value)) = switches.into_iter().find(|(name, _)| is_meant(*name)) {
             *value = self.on.unwrap_or(!*value);
@@ -128,7 +128,7 @@ impl SwitchOverride {
 
 /// An active misconfiguration.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveMisconfig {
+pub(crate) struct ActiveMisconfig {
     pub fault: FaultId,
     pub applied: EventId,
     pub setting: Setting,
@@ -136,7 +136,7 @@ pub struct ActiveMisconfig {
 
 /// An active Byzantine fault.
 #[derive(Clone, Debug)]
-pub struct ActiveByzantineFault {
+pub(crate) struct ActiveByzantineFault {
     pub fault: FaultId,
     pub applied: EventId,
     /// The Byzantine behavior, with all node selectors resolved.
@@ -147,7 +147,7 @@ pub struct ActiveByzantineFault {
 
 impl ActiveByzantineFault {
     /// Returns whether this fault alters messages sent to `receiver`.
-    pub fn alters_messages_to(&self, receiver: Address) -> bool {
+    pub(crate) fn alters_messages_to(&self, receiver: Address) -> bool {
         match &self.behavior {
             // Without a target, the node forges its messages to everyone.
             Lie::Forge { to: None, .. } => true,
@@ -159,7 +159,7 @@ impl ActiveByzantineFault {
 
 /// An active fault that flips bits in a fraction of a node's outgoing messages.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveBitFlips {
+pub(crate) struct ActiveBitFlips {
     pub fault: FaultId,
     pub applied: EventId,
     pub site: CorruptionSite,
@@ -169,14 +169,14 @@ pub struct ActiveBitFlips {
 impl ActiveBitFlips {
     /// Returns whether a checksum detects the flips. It does for flips in transit, but a faulty CPU
     /// flips bits before the checksum is computed.
-    pub fn is_detectable(&self) -> bool {
+    pub(crate) fn is_detectable(&self) -> bool {
         self.site == CorruptionSite::Transit
     }
 }
 
 /// All faults active on one node.
 #[derive(Clone, Debug, Default)]
-pub struct ActiveFaults {
+pub(crate) struct ActiveFaults {
     pub omissions: Vec<Omission>,
     pub slowdowns: Vec<ActiveSlowdown>,
     pub gray_faults: Vec<ActiveGrayFault>,
@@ -197,7 +197,7 @@ impl ActiveFaults {
     /// Records a simple fault primitive, such as message omission or clock drift, as active on this
     /// node. Primitives that need more than bookkeeping are ignored here, because the kernel
     /// applies them itself.
-    pub fn add(&mut self, fault: FaultId, applied: EventId, primitive: &FaultPrimitive) {
+    pub(crate) fn add(&mut self, fault: FaultId, applied: EventId, primitive: &FaultPrimitive) {
         match *primitive {
             FaultPrimitive::OverrideSwitch { ref switch, on, .. } => {
                 let switch = switch.clone();
@@ -251,14 +251,14 @@ impl ActiveFaults {
 
     /// Returns the active durability fault that loses the most data in a crash. It takes precedence
     /// over milder ones.
-    pub fn worst_durability(&self) -> Option<&ActiveDurabilityFault> {
+    pub(crate) fn worst_durability(&self) -> Option<&ActiveDurabilityFault> {
         self.durability_faults.iter().max_by_key(|active| active.durability)
     }
 
     /// Removes a healed fault's simple effects, such as omissions and slowdowns, from this node.
     /// The kernel removes crashes, pauses, durability changes, Byzantine behavior and bit flips
     /// itself, because they need further cleanup.
-    pub fn remove_fault(&mut self, fault: FaultId) {
+    pub(crate) fn remove_fault(&mut self, fault: FaultId) {
         self.omissions.retain(|active| active.fault != fault);
         self.slowdowns.retain(|active| active.fault != fault);
         self.write_faults.retain(|active| active.fault != fault);
@@ -272,7 +272,7 @@ impl ActiveFaults {
     }
 
     /// Returns the IDs of the active faults, possibly with duplicates.
-    pub fn fault_ids(&self) -> Vec<FaultId> {
+    pub(crate) fn fault_ids(&self) -> Vec<FaultId> {
         let mut faults: Vec<FaultId> =
             self.process_faults.iter().map(|active| active.fault).collect();
         faults.extend(self.omissions.iter().map(|active| active.fault));
@@ -293,22 +293,22 @@ impl ActiveFaults {
 
     /// Returns the process state that the active faults impose. Down overrides paused, which
     /// overrides up.
-    pub fn process_state(&self) -> ProcessState {
+    pub(crate) fn process_state(&self) -> ProcessState {
         self.process_faults.iter().map(|active| active.state).max().unwrap_or_default()
     }
 
     /// Returns the total clock drift from all active faults.
-    pub fn drift_ppm(&self) -> i32 {
+    pub(crate) fn drift_ppm(&self) -> i32 {
         self.drifts.iter().fold(0, |sum, active| sum.saturating_add(active.ppm))
     }
 
     /// Returns the processing time `base` plus any delay added by faults.
-    pub fn processing_time(&self, base: Span) -> Span {
+    pub(crate) fn processing_time(&self, base: Span) -> Span {
         self.slowdowns.iter().fold(base, |sum, active| sum + active.extra_time)
     }
 
     /// Returns the write latency `base` plus any delay added by faults.
-    pub fn write_latency(&self, base: Span) -> Span {
+    pub(crate) fn write_latency(&self, base: Span) -> Span {
         self.write_faults.iter().fold(base, |sum, active| match active.kind {
             DiskFault::Slow(by) => sum + by,
             DiskFault::Hangs | DiskFault::Full => sum,
@@ -316,27 +316,27 @@ impl ActiveFaults {
     }
 
     /// Returns the trace event that applied the newest fault on disk writes.
-    pub fn latest_write_fault(&self) -> Option<EventId> {
+    pub(crate) fn latest_write_fault(&self) -> Option<EventId> {
         self.write_faults.last().map(|active| active.applied)
     }
 
     /// Returns whether the node is Byzantine or flips bits in what it sends.
-    pub fn may_alter_messages(&self) -> bool {
+    pub(crate) fn may_alter_messages(&self) -> bool {
         !self.byzantine_faults.is_empty() || !self.flips.is_empty()
     }
 
     /// Returns whether the disk has stopped completing writes.
-    pub fn is_disk_hung(&self) -> bool {
+    pub(crate) fn is_disk_hung(&self) -> bool {
         self.write_faults.iter().any(|active| active.kind == DiskFault::Hangs)
     }
 
     /// Returns whether no fault slows the node's processing or disk writes.
-    pub fn has_no_slowdown(&self) -> bool {
+    pub(crate) fn has_no_slowdown(&self) -> bool {
         self.slowdowns.is_empty() && self.write_faults.is_empty()
     }
 
     /// Returns the timer duration `wait`, scaled by any misconfiguration.
-    pub fn scale_timer(&self, wait: Span) -> Span {
+    pub(crate) fn scale_timer(&self, wait: Span) -> Span {
         self.settings.iter().fold(wait, |wait, active| match active.setting {
             Setting::Timers { factor } => Span(wait.0.saturating_mul(u64::from(factor))),
             _ => wait,
@@ -345,7 +345,7 @@ impl ActiveFaults {
 
     /// Returns how long acknowledged writes stay in the disk's volatile cache, and the fault event
     /// responsible. `None` if they are durable when acknowledged.
-    pub fn flush_delay(&self) -> Option<(Span, EventId)> {
+    pub(crate) fn flush_delay(&self) -> Option<(Span, EventId)> {
         let caches = self.settings.iter().filter_map(|active| match active.setting {
             Setting::Flush { after } => Some((after, active.applied)),
             _ => None,
@@ -355,7 +355,7 @@ impl ActiveFaults {
 
     /// Returns the fault that drops this message, if any.
     #[inline]
-    pub fn omission_fault(
+    pub(crate) fn omission_fault(
         &self,
         direction: Direction,
         identity: Identity,
@@ -377,7 +377,7 @@ impl ActiveFaults {
 
     /// Returns the Byzantine fault that withholds messages from `to`, if any.
     #[inline]
-    pub fn withholding_fault(&self, to: Address) -> Option<(FaultId, EventId)> {
+    pub(crate) fn withholding_fault(&self, to: Address) -> Option<(FaultId, EventId)> {
         let withholds = |active: &&ActiveByzantineFault| match &active.behavior {
             Lie::Withhold { from } => from.members().contains(&to),
             _ => false,

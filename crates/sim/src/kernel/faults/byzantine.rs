@@ -28,7 +28,7 @@ const FORGED_OFFSET: u64 = 900_000_000_000;
 /// The second protocol instance of an equivocating node, which shows some peers a conflicting
 /// history. It is stored after the regular nodes.
 #[derive(Clone, Debug)]
-pub struct SecondInstance {
+pub(crate) struct SecondInstance {
     pub fault: FaultId,
     pub applied: EventId,
     /// The public address of the equivocating node.
@@ -55,7 +55,7 @@ impl SecondInstance {
 
 /// Says which protocol instance receives a message, since an equivocating node runs two. If the
 /// sender is equivocating, `equivocation` is the trace event that applied that fault.
-pub struct Route {
+pub(crate) struct Route {
     pub to: Address,
     pub equivocation: Option<EventId>,
 }
@@ -63,7 +63,7 @@ pub struct Route {
 impl Kernel {
     /// Returns the address under which others know `who`. The second instance of an equivocating
     /// node has an internal address, which maps to the node's address. Others are unchanged.
-    pub fn public_address(&self, who: Address) -> Address {
+    pub(crate) fn public_address(&self, who: Address) -> Address {
         if who.is_node() && who.index() >= self.node_count {
             let instance =
                 self.second_instances.iter().find(|instance| instance.internal_address == who);
@@ -73,7 +73,7 @@ impl Kernel {
     }
 
     /// Returns a node's instances: the node itself, and its second instance if it is equivocating.
-    pub fn instances_of(&self, who: Address) -> impl Iterator<Item = Address> + use<> {
+    pub(crate) fn instances_of(&self, who: Address) -> impl Iterator<Item = Address> + use<> {
         let second = self.second_instance(who).map(|instance| instance.internal_address);
         std::iter::once(who).chain(second)
     }
@@ -215,7 +215,7 @@ impl Kernel {
     /// `None` if `from` is an instance of an equivocating node and `to` talks to the other
     /// instance.
     #[inline]
-    pub fn route(&self, from: Address, to: Address) -> Option<Route> {
+    pub(crate) fn route(&self, from: Address, to: Address) -> Option<Route> {
         if self.second_instances.is_empty() {
             return Some(Route { to, equivocation: None });
         }
@@ -248,7 +248,7 @@ impl Kernel {
 
     /// Applies a node's Byzantine faults to an outgoing message. Returns the fault event that
     /// altered it, if any.
-    pub fn forge_message(
+    pub(crate) fn forge_message(
         &mut self,
         me: Address,
         to: Address,
@@ -266,7 +266,7 @@ impl Kernel {
 
     /// Notes, for display, that signatures have prevented a forgery. Such a fault changes nothing
     /// and leaves no trace record, so it would otherwise look as if it had never been tested.
-    pub fn note_prevented_forgery(
+    pub(crate) fn note_prevented_forgery(
         &mut self,
         me: Address,
         to: Address,
@@ -292,7 +292,7 @@ impl Kernel {
 
     /// Applies a node's Byzantine faults to a response. Returns the result and the fault event that
     /// altered it, if any.
-    pub fn forge_response(
+    pub(crate) fn forge_response(
         &self,
         me: Address,
         call: CallId,
@@ -317,7 +317,7 @@ impl Kernel {
 
     /// If a replay fault is active, remembers an outgoing message and, at the fault's rate, resends
     /// a random remembered one.
-    pub fn replay_message(
+    pub(crate) fn replay_message(
         &mut self,
         me: Address,
         to: Address,

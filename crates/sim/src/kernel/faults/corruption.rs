@@ -22,7 +22,7 @@ use crate::time::{Rate, Span};
 use crate::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};
 
 /// Time that the scrubber takes to read a whole disk.
-pub const SCRUB_ROUND: Span = Span::secs(1);
+pub(crate) const SCRUB_ROUND: Span = Span::secs(1);
 /// Name of the on/off setting that enables checksums.
 pub const CHECKSUM: &str = "checksum";
 /// Name of the on/off setting that enables the disk scrubber.
@@ -37,7 +37,7 @@ const VALUE_BITS: RangeInclusive<u64> = 0..=31;
 /// On/off settings for the fault-tolerance mechanisms built into the kernel.
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own")]
-pub struct Safeguards {
+pub(crate) struct Safeguards {
     pub checksum: bool,
     pub scrub: bool,
     /// Whether a node crashes itself when its disk stops responding.
@@ -93,7 +93,7 @@ impl Kernel {
 
     /// Flips bits in an outgoing message if the sender has a faulty CPU or corrupts messages in
     /// transit. Returns the last fault that flipped a bit.
-    pub fn corrupt_message(
+    pub(crate) fn corrupt_message(
         &mut self,
         me: Address,
         handle: MessageHandle,
@@ -115,7 +115,7 @@ impl Kernel {
 
     /// Simulates a faulty CPU, which may flip a bit of the value in a read response. Returns the
     /// response and, if it was altered, the fault event responsible.
-    pub fn corrupt_response(
+    pub(crate) fn corrupt_response(
         &self,
         me: Address,
         outcome: Outcome,
@@ -135,7 +135,7 @@ impl Kernel {
     }
 
     /// Records that a receiver rejected a message because its checksum failed.
-    pub fn reject_corrupted(
+    pub(crate) fn reject_corrupted(
         &mut self,
         to: Address,
         from: Address,
@@ -173,7 +173,7 @@ impl Kernel {
     }
 
     /// Scrubs a node's disk and repairs any corruption.
-    pub fn scrub(&mut self, who: Address, sink: &mut TraceSink) {
+    pub(crate) fn scrub(&mut self, who: Address, sink: &mut TraceSink) {
         let node = &mut self.nodes[who.index()];
         let disk = self.program.disk_mut(who.index());
         let Some((_, id)) = node.corrupted_by else { return };
@@ -200,7 +200,7 @@ impl Kernel {
 
     /// Turns one of the kernel's built-in mechanisms, such as checksums or the disk watchdog, on or
     /// off by name. Returns whether the name is known.
-    pub fn set_safeguard(&mut self, switch: &str, on: bool) -> bool {
+    pub(crate) fn set_safeguard(&mut self, switch: &str, on: bool) -> bool {
         match switch {
             CHECKSUM => self.safeguards.checksum = on,
             SCRUB => self.switch_scrubber(on),

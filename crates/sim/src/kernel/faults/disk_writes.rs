@@ -29,17 +29,17 @@ pub const NO_ROOM: &str = "has no room on its disk, and stops";
 /// Name of the on/off setting that makes nodes wait until a write is durable. It is on by default.
 pub const FSYNC: &str = "fsync";
 /// How long a write stays in the operating system's cache while [`FSYNC`] is off.
-pub const WRITEBACK_DELAY: Span = Span::secs(5);
+pub(crate) const WRITEBACK_DELAY: Span = Span::secs(5);
 
 impl Kernel {
     /// Returns whether a message is a heartbeat or probe, which does not depend on pending writes.
-    pub fn is_liveness_probe(&self, envelope: &Envelope) -> bool {
+    pub(crate) fn is_liveness_probe(&self, envelope: &Envelope) -> bool {
         matches!(envelope.payload, Payload::Peer(_))
             && self.describe(envelope.payload).kind.nature == MessageClass::Probe
     }
 
     /// Crashes a node that is about to write to a full disk. Returns whether it did.
-    pub fn crash_if_disk_full(
+    pub(crate) fn crash_if_disk_full(
         &mut self,
         me: Address,
         cause: EventId,
@@ -59,7 +59,7 @@ impl Kernel {
     }
 
     /// Holds back a write's completion while the disk is hung.
-    pub fn stall_write(
+    pub(crate) fn stall_write(
         &mut self,
         me: Address,
         confirmation: PendingEvent,
@@ -110,7 +110,7 @@ impl Kernel {
     }
 
     /// Starts the watchdog timer for a write.
-    pub fn set_watchdog(&mut self, me: Address, write_id: WriteId) {
+    pub(crate) fn set_watchdog(&mut self, me: Address, write_id: WriteId) {
         if self.safeguards.watchdog {
             let incarnation = self.nodes[me.index()].incarnation;
             let pending = PendingEvent::Watchdog { node: me, write_id, incarnation };
@@ -120,7 +120,7 @@ impl Kernel {
 
     /// Crashes a node whose write did not complete in time, so that the cluster can fail over. The
     /// node stays down until the disk fault heals.
-    pub fn on_watchdog_timeout(
+    pub(crate) fn on_watchdog_timeout(
         &mut self,
         me: Address,
         write_id: WriteId,

@@ -17,7 +17,7 @@ use crate::trace::{CausalParent, Causes, DropReason, EventId, TraceSink};
 impl Kernel {
     /// Responds to a request with an error, if an active fault of its receiver hits it. Returns
     /// whether it did.
-    pub fn respond_with_error(
+    pub(crate) fn respond_with_error(
         &mut self,
         request: &Envelope,
         delivered: EventId,
@@ -44,7 +44,7 @@ impl Kernel {
     }
 
     /// Returns whether a message is a request, either from a client or from one service to another.
-    pub fn is_request(&self, envelope: &Envelope) -> bool {
+    pub(crate) fn is_request(&self, envelope: &Envelope) -> bool {
         match envelope.payload {
             Payload::Request(..) => true,
             Payload::Peer(handle) => self.is_service_graph && self.program.is_request(handle),
@@ -72,7 +72,7 @@ impl Kernel {
 
     /// Drops a message addressed to a node that is down. If only the process was killed and its
     /// host is still up, the sender gets a "connection refused" response.
-    pub fn drop_at_down_node(
+    pub(crate) fn drop_at_down_node(
         &mut self,
         envelope: &Envelope,
         crashed_by: Option<EventId>,
@@ -91,7 +91,11 @@ impl Kernel {
 
     /// Creates the error or "connection refused" response to a message. Returns `None` if the
     /// message is not a request.
-    pub fn rejection_response(&mut self, envelope: &Envelope, how: Rejection) -> Option<Payload> {
+    pub(crate) fn rejection_response(
+        &mut self,
+        envelope: &Envelope,
+        how: Rejection,
+    ) -> Option<Payload> {
         match (envelope.payload, how) {
             (Payload::Request(call, _), Rejection::Error) => {
                 Some(Payload::Response(call, Outcome::Refused))
@@ -105,7 +109,7 @@ impl Kernel {
     }
 
     /// Responds to a request without involving the protocol.
-    pub fn respond(
+    pub(crate) fn respond(
         &mut self,
         request: &Envelope,
         response: Payload,
@@ -168,7 +172,7 @@ impl Kernel {
 
     /// Restarts a hung service instance, which ends the hang. `since` is the trace event at which
     /// the hang began. Does nothing if that hang has already ended.
-    pub fn kill_hung(&mut self, who: Address, since: EventId, sink: &mut TraceSink) {
+    pub(crate) fn kill_hung(&mut self, who: Address, since: EventId, sink: &mut TraceSink) {
         let node = &self.nodes[who.index()];
         let still_hangs =
             node.process_state == ProcessState::Paused && node.impaired_by() == Some(since);

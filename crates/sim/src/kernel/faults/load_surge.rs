@@ -11,7 +11,7 @@ use crate::trace::{EventId, TraceSink};
 
 /// An active surge on one client. The extra load of several surges adds up.
 #[derive(Clone, Copy, Debug)]
-pub struct ActiveSurge {
+pub(crate) struct ActiveSurge {
     pub fault: FaultId,
     pub applied: EventId,
     pub factor: u32,
@@ -63,7 +63,7 @@ impl Kernel {
     }
 
     /// Sends `calls` requests at once, divided evenly among `clients`.
-    pub fn send_burst(
+    pub(crate) fn send_burst(
         &mut self,
         clients: &[Address],
         calls: u32,

@@ -36,12 +36,12 @@ pub enum Setting {
 }
 
 /// Delay before a process that crashed itself is restarted.
-pub const RESTART: Span = Span::millis(500);
+pub(crate) const RESTART: Span = Span::millis(500);
 
 /// Per-node traffic counters, from which a staged rollout judges whether a changed node is still
 /// healthy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct TrafficCounters {
+pub(crate) struct TrafficCounters {
     /// Number of messages that the node has received.
     pub received: u64,
     /// Messages to or from the node that were lost.
@@ -55,7 +55,7 @@ pub struct TrafficCounters {
 /// A node that a staged rollout has changed. Records the node's incarnation and traffic counters at
 /// the time of the change, which later health checks compare against.
 #[derive(Clone, Copy, Debug)]
-pub struct ChangedNode {
+pub(crate) struct ChangedNode {
     address: Address,
     applied: EventId,
     incarnation: u32,
@@ -74,7 +74,7 @@ const REQUESTS_MIN: u64 = 5;
 
 impl Kernel {
     /// Returns the timer duration `wait`, scaled by any misconfiguration of the node.
-    pub fn scale_timer(&self, me: Address, wait: Span) -> Span {
+    pub(crate) fn scale_timer(&self, me: Address, wait: Span) -> Span {
         self.nodes[me.index()].faults.scale_timer(wait)
     }
 
@@ -86,18 +86,18 @@ impl Kernel {
 
     /// Returns how long acknowledged writes stay in the disk's volatile cache, and the fault event
     /// responsible. `None` if they are durable when acknowledged.
-    pub fn flush_delay(&self, me: Address) -> Option<(Span, EventId)> {
+    pub(crate) fn flush_delay(&self, me: Address) -> Option<(Span, EventId)> {
         self.nodes[me.index()].faults.flush_delay()
     }
 
     /// Returns a node's software bug, if it has one.
-    pub fn bug(&self, me: Address) -> Option<&ActiveMisconfig> {
+    pub(crate) fn bug(&self, me: Address) -> Option<&ActiveMisconfig> {
         self.nodes[me.index()].faults.settings.iter().find(|active| active.setting == Setting::Bug)
     }
 
     /// Crashes a node that has just received a message, if a fault makes it crash on any input.
     /// Returns whether it crashed.
-    pub fn crash_if_poisoned(&mut self, me: Address, sink: &mut TraceSink) -> bool {
+    pub(crate) fn crash_if_poisoned(&mut self, me: Address, sink: &mut TraceSink) -> bool {
         let mut settings = self.nodes[me.index()].faults.settings.iter();
         let Some(active) = settings.find(|active| active.setting == Setting::Poison).copied()
         else {
@@ -125,7 +125,13 @@ impl Kernel {
     }
 
     /// Restarts a process that crashed itself.
-    pub fn restart(&mut self, me: Address, fault: FaultId, incarnation: u32, sink: &mut TraceSink) {
+    pub(crate) fn restart(
+        &mut self,
+        me: Address,
+        fault: FaultId,
+        incarnation: u32,
+        sink: &mut TraceSink,
+    ) {
         let node = &mut self.nodes[me.index()];
         if node.incarnation != incarnation {
             // The node has restarted since that crash, for example after a rollback.
@@ -153,7 +159,7 @@ impl Kernel {
 
     /// Counts a request as served by node `me`, unless `outcome` is a rejection or a redirect that
     /// names no node.
-    pub fn count_response(&mut self, me: Address, outcome: Outcome) {
+    pub(crate) fn count_response(&mut self, me: Address, outcome: Outcome) {
         let is_served =
             !matches!(outcome, Outcome::Redirect(None) | Outcome::Refused | Outcome::Busy);
         self.nodes[me.index()].counters.served += u64::from(is_served);
@@ -209,7 +215,12 @@ impl Kernel {
 
     /// Runs a staged rollout's final health check, once its last change has been observed for long
     /// enough. Rolls back if a node is unhealthy.
-    pub fn check_rollout(&mut self, fault: FaultId, injected: EventId, sink: &mut TraceSink) {
+    pub(crate) fn check_rollout(
+        &mut self,
+        fault: FaultId,
+        injected: EventId,
+        sink: &mut TraceSink,
+    ) {
         // Skip the check if this injection of the fault has been healed in the meantime.
         if self.faults.get(&fault).map(|fault| fault.record) == Some(injected) {
             self.count_event(fault.into());
@@ -237,7 +248,7 @@ impl Kernel {
     }
 
     /// Returns the fault events that misconfigured a node's timers.
-    pub fn timer_fault_causes(&self, me: Address) -> impl Iterator<Item = CausalParent> {
+    pub(crate) fn timer_fault_causes(&self, me: Address) -> impl Iterator<Item = CausalParent> {
         let settings = self.nodes[me.index()].faults.settings.iter();
         let timers = settings.filter(|active| matches!(active.setting, Setting::Timers { .. }));
         timers.map(|active| CausalParent::Of(active.applied))

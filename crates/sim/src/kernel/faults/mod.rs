@@ -69,7 +69,7 @@ impl Kernel {
     }
 
     /// Applies a fault's immediate primitives and schedules the others.
-    pub fn begin_fault(
+    pub(crate) fn begin_fault(
         &mut self,
         fault: FaultId,
         injected: EventId,
@@ -107,7 +107,7 @@ impl Kernel {
     }
 
     /// Applies a primitive, or defers it if it needs a leader and there is none.
-    pub fn apply_primitive(
+    pub(crate) fn apply_primitive(
         &mut self,
         fault: FaultId,
         injected: EventId,
@@ -258,13 +258,13 @@ impl Kernel {
     }
 
     /// Rebuilds the cached list of stopped or degraded nodes.
-    pub fn refresh_impaired(&mut self) {
+    pub(crate) fn refresh_impaired(&mut self) {
         let is_impaired = |node: &Address| self.nodes[node.index()].impaired_since.is_some();
         self.impaired_nodes = self.node_addresses().filter(is_impaired).collect();
     }
 
     /// Heals a fault by removing all its active effects.
-    pub fn heal(&mut self, fault: FaultId, sink: &mut TraceSink) {
+    pub(crate) fn heal(&mut self, fault: FaultId, sink: &mut TraceSink) {
         let Some(InjectedFault { record: injected, .. }) = self.faults.remove(&fault) else {
             return;
         };
@@ -462,7 +462,7 @@ impl Kernel {
     }
 
     /// Changes an on/off setting, and traces the change if the setting exists.
-    pub fn set_switch(&mut self, switch: &'static str, on: bool, sink: &mut TraceSink) {
+    pub(crate) fn set_switch(&mut self, switch: &'static str, on: bool, sink: &mut TraceSink) {
         // The protocol, the kernel and the clients may share a setting's name, so pass it to all.
         let mut exists = self.program.set(switch, on);
         exists |= self.set_safeguard(switch, on);
@@ -564,7 +564,7 @@ impl Kernel {
     }
 
     /// Returns the leader with the highest epoch among the nodes that are not down.
-    pub fn leader(&self) -> Option<Address> {
+    pub(crate) fn leader(&self) -> Option<Address> {
         let is_alive =
             |node: &Address| self.nodes[node.index()].process_state != ProcessState::Down;
         let status = |node: &Address| self.program.status(node.index());

@@ -27,7 +27,7 @@ const OUTSTANDING_READS_MAX: usize = 1 << 12;
 /// State that a node needs to serve stale or wrong reads under a gray fault: its outstanding reads,
 /// and the old value of each key.
 #[derive(Clone, Debug, Default)]
-pub struct GrayReadState {
+pub(crate) struct GrayReadState {
     /// The key of each outstanding read.
     outstanding_reads: BTreeMap<CallId, u64>,
     /// The value that each key had when it was first read under the fault. Stale reads keep
@@ -37,7 +37,7 @@ pub struct GrayReadState {
 
 /// Returns whether a fault that affects the fraction `keys` of all keys affects `key`. The affected
 /// keys are evenly spaced: 1, 3, 5 and so on for a fraction of one half.
-pub fn affects_key(keys: Rate, key: u64) -> bool {
+pub(crate) fn affects_key(keys: Rate, key: u64) -> bool {
     // `affected_up_to(k)` is how many of the keys 1 to k are affected: k times the fraction,
     // rounded up. A key is affected if that count rises at it.
     let all = u64::from(Rate::ALWAYS.as_ppm());
@@ -61,7 +61,7 @@ impl ActiveContentFault {
 impl Kernel {
     /// Remembers the key of an incoming read if a fault makes that key's values stale or wrong, so
     /// that the response can be altered later.
-    pub fn track_read(&mut self, me: Address, call: CallId, op: Op) {
+    pub(crate) fn track_read(&mut self, me: Address, call: CallId, op: Op) {
         let Op::Read { key } = op else { return };
         for active in &mut self.nodes[me.index()].faults.content_faults {
             if affects_key(active.key_fraction, key) {
@@ -75,7 +75,7 @@ impl Kernel {
 
     /// Replaces the value in a read response with a stale or wrong one, if an active fault affects
     /// its key. Returns the response and, if it was altered, the fault event responsible.
-    pub fn answer_from_cache(
+    pub(crate) fn answer_from_cache(
         &mut self,
         me: Address,
         call: CallId,

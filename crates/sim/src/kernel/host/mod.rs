@@ -29,17 +29,17 @@ use crate::time::{Instant, Span};
 
 /// Handle to a protocol message, which the protocol host stores until it is delivered or discarded.
 #[derive(Clone, Copy, Debug)]
-pub struct MessageHandle(pub u32);
+pub(crate) struct MessageHandle(pub u32);
 
 /// Handle to a protocol-specific timer value, which the protocol host stores until the timer fires
 /// or the handle is released.
 #[derive(Clone, Copy, Debug)]
-pub struct TimerKey(pub u32);
+pub(crate) struct TimerKey(pub u32);
 
 /// A protocol `Event` with its message or timer replaced by a handle. Handling the event releases
 /// that handle.
 #[derive(Clone, Copy, Debug)]
-pub enum HostEvent {
+pub(crate) enum HostEvent {
     Deliver {
         from: Address,
         handle: MessageHandle,
@@ -57,7 +57,7 @@ pub enum HostEvent {
 
 /// A type-erased `Effect`.
 #[derive(Clone, Debug)]
-pub enum HostEffect {
+pub(crate) enum HostEffect {
     Send {
         to: Address,
         handle: MessageHandle,
@@ -86,7 +86,7 @@ pub enum HostEffect {
 /// The context in which a node handles one event: its address, its clock readings and the key for
 /// its random values.
 #[derive(Clone, Copy, Debug)]
-pub struct StepContext {
+pub(crate) struct StepContext {
     /// Index of the node in the kernel's node list. An equivocating node has two entries there.
     pub instance: usize,
     /// The node's public address, which both instances of an equivocating node share.
@@ -104,7 +104,7 @@ pub struct StepContext {
 
 /// What the kernel learns from a node's handling of one event, other than the effects.
 #[derive(Clone, Copy, Debug)]
-pub struct StepResult {
+pub(crate) struct StepResult {
     /// A summary of the node's new state, mixed into the hash that identifies the run.
     pub state_summary: [u64; 2],
     /// Whether the handler read the clock, so that a clock fault may have influenced it.
@@ -115,7 +115,7 @@ pub struct StepResult {
 
 /// The type-erased interface through which the kernel runs a protocol on all nodes. `instance`
 /// parameters are indexes into the kernel's node list.
-pub trait Program: Any + Debug + Send + Sync {
+pub(crate) trait Program: Any + Debug + Send + Sync {
     /// Clones the protocol state of all nodes. Existing message and timer handles remain valid in
     /// the clone.
     fn fork(&self) -> Box<dyn Program>;

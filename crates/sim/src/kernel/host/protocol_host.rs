@@ -38,7 +38,7 @@ struct NodeInstance<P: Protocol> {
 /// Stores everything that has a protocol-specific type: the configuration, each node's state, and
 /// the messages and timers that the kernel refers to by handle.
 #[derive(Debug)]
-pub struct ProtocolHost<P: Protocol> {
+pub(crate) struct ProtocolHost<P: Protocol> {
     protocol: P,
     instances: Vec<NodeInstance<P>>,
     /// Collects the effects of each handled event, and is reused to avoid allocation. Also stores
@@ -50,7 +50,7 @@ pub struct ProtocolHost<P: Protocol> {
 
 impl<P: Protocol> ProtocolHost<P> {
     /// Creates one node per disk, without starting any.
-    pub fn new(protocol: P, disks: Vec<Option<P::Stable>>, rng: KeyedRng) -> Self {
+    pub(crate) fn new(protocol: P, disks: Vec<Option<P::Stable>>, rng: KeyedRng) -> Self {
         let outbox = || Outbox::new(Address::Node(1), Instant::ZERO, rng, Identity(0), WriteId(0));
         let mut instances = Vec::with_capacity(disks.len());
         for stable in disks {
@@ -69,15 +69,15 @@ impl<P: Protocol> ProtocolHost<P> {
         ProtocolHost { protocol, instances, outbox: outbox(), last_run: 0 }
     }
 
-    pub const fn protocol(&self) -> &P {
+    pub(crate) const fn protocol(&self) -> &P {
         &self.protocol
     }
 
-    pub fn state(&self, instance: usize) -> &P::State {
+    pub(crate) fn state(&self, instance: usize) -> &P::State {
         &self.instances[instance].state
     }
 
-    pub fn stable(&self, instance: usize) -> Option<&P::Stable> {
+    pub(crate) fn stable(&self, instance: usize) -> Option<&P::Stable> {
         self.instances[instance].disk.stable()
     }
 }

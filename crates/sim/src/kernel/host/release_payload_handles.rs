@@ -12,14 +12,14 @@ use crate::model::work_queue::Worker;
 
 impl Kernel {
     /// Releases the payload of a message that will not be delivered.
-    pub fn discard_payload(&mut self, payload: Payload) {
+    pub(crate) fn discard_payload(&mut self, payload: Payload) {
         if let Payload::Peer(handle) = payload {
             self.program.discard(handle);
         }
     }
 
     /// Frees the message or timer key that a queued event refers to, when the event is canceled.
-    pub fn discard(&mut self, pending: &PendingEvent) {
+    pub(crate) fn discard(&mut self, pending: &PendingEvent) {
         match pending {
             PendingEvent::Deliver(envelope) => self.discard_payload(envelope.payload),
             PendingEvent::Timer { timer, .. } => self.program.release_timer_key(*timer),
@@ -29,7 +29,7 @@ impl Kernel {
 
     /// Discards an effect that will not be applied, and frees the message, timer handle or disk
     /// write that it refers to.
-    pub fn discard_effect(&mut self, effect: &HostEffect) {
+    pub(crate) fn discard_effect(&mut self, effect: &HostEffect) {
         match *effect {
             HostEffect::Send { handle, .. } => self.program.discard(handle),
             HostEffect::Arm { timer, .. } | HostEffect::Disarm(timer) => {
@@ -44,7 +44,7 @@ impl Kernel {
     }
 
     /// Copies a payload, allocating a new handle if it has one.
-    pub fn copy_payload(&mut self, payload: Payload) -> Payload {
+    pub(crate) fn copy_payload(&mut self, payload: Payload) -> Payload {
         match payload {
             Payload::Peer(handle) => Payload::Peer(self.program.copy(handle)),
             other => other,
@@ -53,7 +53,7 @@ impl Kernel {
 
     /// Call after cloning a queued event. Replaces the clone's message or timer handle with a new
     /// copy, because each handle must have a single owner.
-    pub fn duplicate_handles(&mut self, pending: &mut PendingEvent) {
+    pub(crate) fn duplicate_handles(&mut self, pending: &mut PendingEvent) {
         match pending {
             PendingEvent::Deliver(envelope) => {
                 envelope.payload = self.copy_payload(envelope.payload);
@@ -65,7 +65,7 @@ impl Kernel {
 
     /// Checks for leaks: returns whether the number of stored messages and timer keys equals the
     /// number of handles to them that the kernel still holds.
-    pub fn has_no_leaked_handles(&self) -> bool {
+    pub(crate) fn has_no_leaked_handles(&self) -> bool {
         let is_from_peer = |payload: &Payload| matches!(payload, Payload::Peer(_));
         let has_handle = |pending: &&PendingEvent| match pending {
             PendingEvent::Deliver(envelope) => is_from_peer(&envelope.payload),

@@ -12,7 +12,7 @@ use crate::model::node_runtime_state::{ArmedTimer, MissedMessage};
 
 /// A client or monitor, with its kernel-side state.
 #[derive(Clone, Debug)]
-pub struct ClientHost {
+pub(crate) struct ClientHost {
     pub client: Box<dyn AnyClient>,
     /// Armed timers, keyed by `ClientTimer::number`.
     pub timers: Table<u64, ArmedTimer>,
@@ -21,7 +21,7 @@ pub struct ClientHost {
 }
 
 impl ClientHost {
-    pub fn new(client: impl Client) -> ClientHost {
+    pub(crate) fn new(client: impl Client) -> ClientHost {
         let client = Box::new(client);
         ClientHost {
             client,
@@ -33,7 +33,7 @@ impl ClientHost {
 }
 
 /// The object-safe version of `Client`.
-pub trait AnyClient: Any + Debug + Send + Sync {
+pub(crate) trait AnyClient: Any + Debug + Send + Sync {
     fn fork(&self) -> Box<dyn AnyClient>;
     fn boot(&mut self, out: &mut ClientOutbox);
     fn step(&mut self, event: ClientEvent, out: &mut ClientOutbox);

@@ -32,7 +32,7 @@ const TICKS: usize = 64 * u16::BITS as usize;
 
 /// A priority queue of events. The events live in a slab, so only 16-byte entries are sorted.
 #[derive(Clone, Debug)]
-pub struct Queue<T> {
+pub(crate) struct Queue<T> {
     /// Timing wheel for events in the next 16 ms, which covers most message latencies.
     near: Wheel<16>,
     /// Timing wheel for events in the next 2 s, which covers most client timeouts.
@@ -46,7 +46,7 @@ pub struct Queue<T> {
 }
 
 impl<T> Queue<T> {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Queue {
             near: Wheel::new(),
             far: Wheel::new(),
@@ -58,7 +58,7 @@ impl<T> Queue<T> {
     }
 
     #[inline(always)]
-    pub fn push(&mut self, at: Instant, pending: T) {
+    pub(crate) fn push(&mut self, at: Instant, pending: T) {
         let slot = self.slab.insert(pending);
         self.insert_entry(at, slot);
     }
@@ -78,7 +78,7 @@ impl<T> Queue<T> {
     }
 
     #[inline]
-    pub fn pop(&mut self) -> Option<(Instant, T)> {
+    pub(crate) fn pop(&mut self) -> Option<(Instant, T)> {
         let entry = if self.near.first < self.first_beyond_near {
             self.near.pop()
         } else {
@@ -104,22 +104,22 @@ impl<T> Queue<T> {
     }
 
     /// Returns the largest number of events that were ever pending at once.
-    pub fn peak_len(&self) -> usize {
+    pub(crate) fn peak_len(&self) -> usize {
         self.slab.peak_len()
     }
 
     /// Returns the number of pending events.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.slab.len()
     }
 
     #[inline]
-    pub fn next_at(&self) -> Option<Instant> {
+    pub(crate) fn next_at(&self) -> Option<Instant> {
         (self.len() > 0).then_some(time_of(self.near.first).min(time_of(self.first_beyond_near)))
     }
 
     /// Iterates over the pending events in no particular order.
-    pub fn iter(&self) -> impl Iterator<Item = (Instant, &T)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (Instant, &T)> {
         let overflow = self.overflow.iter().map(|Reverse(entry)| *entry);
         let entries = self.near.iter().chain(self.far.iter()).chain(overflow);
         entries.map(|entry| (time_of(entry), &self.slab[slot_of(entry)]))

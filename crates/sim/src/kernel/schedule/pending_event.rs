@@ -13,7 +13,7 @@ use crate::trace::EventId;
 
 /// The payload of a message.
 #[derive(Clone, Copy, Debug)]
-pub enum Payload {
+pub(crate) enum Payload {
     /// A protocol message.
     Peer(MessageHandle),
     /// A client request.
@@ -26,7 +26,7 @@ pub enum Payload {
 
 /// A message in flight.
 #[derive(Clone, Debug)]
-pub struct Envelope {
+pub(crate) struct Envelope {
     pub from: Address,
     pub to: Address,
     pub payload: Payload,
@@ -45,7 +45,12 @@ pub struct Envelope {
 
 impl Envelope {
     /// Creates a message that has not been sent yet.
-    pub const fn new(from: Address, to: Address, payload: Payload, identity: Identity) -> Envelope {
+    pub(crate) const fn new(
+        from: Address,
+        to: Address,
+        payload: Payload,
+        identity: Identity,
+    ) -> Envelope {
         Envelope {
             from,
             to,
@@ -62,7 +67,7 @@ impl Envelope {
 
 /// An event in the queue.
 #[derive(Clone, Debug)]
-pub enum PendingEvent {
+pub(crate) enum PendingEvent {
     /// A message arrives.
     Deliver(Envelope),
     /// The scrubber finishes reading a node's disk.
@@ -101,13 +106,13 @@ pub enum PendingEvent {
 
 impl PendingEvent {
     /// Returns whether this is the delivery of a client request.
-    pub fn is_client_request(&self) -> bool {
+    pub(crate) fn is_client_request(&self) -> bool {
         matches!(self, PendingEvent::Deliver(Envelope { payload: Payload::Request(..), .. }))
     }
 
     /// Returns the node that must process this event. `None` if a client, a monitor or the kernel
     /// handles it.
-    pub fn node(&self) -> Option<Address> {
+    pub(crate) fn node(&self) -> Option<Address> {
         match self {
             PendingEvent::Deliver(envelope) => Some(envelope.to).filter(|to| to.is_node()),
             PendingEvent::Timer { node, .. } | PendingEvent::Synced { node, .. } => Some(*node),

@@ -13,13 +13,13 @@ const LIST_MAX: usize = 8;
 
 /// A map from keys to armed timers. Iteration order is unspecified.
 #[derive(Clone, Debug)]
-pub struct Timers<K> {
+pub(crate) struct Timers<K> {
     list: Vec<(K, ArmedTimer)>,
     overflow: BTreeMap<K, ArmedTimer>,
 }
 
 impl<K: Ord> Timers<K> {
-    pub const fn new() -> Timers<K> {
+    pub(crate) const fn new() -> Timers<K> {
         Timers { list: Vec::new(), overflow: BTreeMap::new() }
     }
 
@@ -27,7 +27,7 @@ impl<K: Ord> Timers<K> {
         self.list.iter().position(|(stored, _)| stored == key)
     }
 
-    pub fn get_mut(&mut self, key: &K) -> Option<&mut ArmedTimer> {
+    pub(crate) fn get_mut(&mut self, key: &K) -> Option<&mut ArmedTimer> {
         match self.position(key) {
             Some(place) => Some(&mut self.list[place].1),
             None if self.overflow.is_empty() => None,
@@ -36,7 +36,7 @@ impl<K: Ord> Timers<K> {
     }
 
     /// Inserts a timer, which must not already be armed.
-    pub fn add(&mut self, key: K, armed: ArmedTimer) {
+    pub(crate) fn add(&mut self, key: K, armed: ArmedTimer) {
         if self.list.len() < LIST_MAX {
             self.list.push((key, armed));
         } else {
@@ -44,7 +44,7 @@ impl<K: Ord> Timers<K> {
         }
     }
 
-    pub fn remove(&mut self, key: &K) -> Option<ArmedTimer> {
+    pub(crate) fn remove(&mut self, key: &K) -> Option<ArmedTimer> {
         match self.position(key) {
             Some(place) => Some(self.list.swap_remove(place).1),
             None if self.overflow.is_empty() => None,
@@ -52,12 +52,12 @@ impl<K: Ord> Timers<K> {
         }
     }
 
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.list.clear();
         self.overflow.clear();
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = (&K, &ArmedTimer)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&K, &ArmedTimer)> {
         self.list.iter().map(|(key, armed)| (key, armed)).chain(self.overflow.iter())
     }
 }

@@ -8,10 +8,10 @@ use serde_json::Value;
 
 use super::{list, number};
 
-pub const MEAN_ATTEMPTS: &str = "the mean number of attempts";
+pub(crate) const MEAN_ATTEMPTS: &str = "the mean number of attempts";
 const SECOND: u64 = 1_000_000;
 
-pub fn check(verdicts: &mut Verdicts, trace: &Trace, reported: &Value) {
+pub(crate) fn check(verdicts: &mut Verdicts, trace: &Trace, reported: &Value) {
     let graph = trace.scenario.service_graph().expect("a service graph");
     for calls in list(&reported["calls"]) {
         check_dependency(verdicts, trace, &graph, calls);

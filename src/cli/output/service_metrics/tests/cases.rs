@@ -21,7 +21,7 @@ use faultlab_protocols::workloads::Probe;
 
 /// Adds objectives, a monitor and a rare kind to a hostile graph, and often ends it before it has
 /// recovered.
-pub fn hostile(seed: u64) -> String {
+pub(crate) fn hostile(seed: u64) -> String {
     let mut case = GraphCase::draw(seed);
     let mut dice = Dice::new(!seed);
     let original = case.text(1);
@@ -55,7 +55,7 @@ pub fn hostile(seed: u64) -> String {
 
 /// Draws a burst that retries turn into a metastable failure, for which the hostile graphs are too
 /// lightly loaded.
-pub fn retry_storm(seed: u64) -> String {
+pub(crate) fn retry_storm(seed: u64) -> String {
     let mut dice = Dice::new(seed);
     let attempts = dice.between(2, 4);
     let per_request = dice.between(1, 2);

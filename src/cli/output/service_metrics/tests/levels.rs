@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use super::requests::{self, Fate, Period, Request, percentile};
 use super::{list, number};
 
-pub const RECOVERED: &str = "successes follow the time of recovery";
-pub const NOT_RECOVERED: &str = "what has not recovered had bad requests lately";
-pub const RECOVERY_MET: &str = "ten successes show that a recovery objective is met";
+pub(crate) const RECOVERED: &str = "successes follow the time of recovery";
+pub(crate) const NOT_RECOVERED: &str = "what has not recovered had bad requests lately";
+pub(crate) const RECOVERY_MET: &str = "ten successes show that a recovery objective is met";
 
 /// One group of requests, and what is reported about it.
 struct Group<'a> {
@@ -22,7 +22,7 @@ struct Group<'a> {
     were_all_healthy: bool,
 }
 
-pub fn check(verdicts: &mut Verdicts, trace: &Trace, reported: &Value) {
+pub(crate) fn check(verdicts: &mut Verdicts, trace: &Trace, reported: &Value) {
     let periods = requests::periods(trace);
     let streams = requests::streams(trace, &periods);
     let were_all_healthy = streams.iter().all(|stream| was_healthy(stream));

@@ -7,7 +7,7 @@ use faultlab_protocols::protocols::mesh::Kind;
 use faultlab_sim::{Address, EventKind, Outcome};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub(crate) enum Fate {
     Complete,
     Partial,
     Failed,
@@ -16,7 +16,7 @@ pub enum Fate {
 }
 
 #[derive(Clone, Debug)]
-pub struct Request {
+pub(crate) struct Request {
     pub source: String,
     pub kind: String,
     pub start: u64,
@@ -29,35 +29,35 @@ pub struct Request {
 }
 
 impl Request {
-    pub const fn latency(&self) -> u64 {
+    pub(crate) const fn latency(&self) -> u64 {
         self.end - self.start
     }
 
-    pub const fn is_success(&self) -> bool {
+    pub(crate) const fn is_success(&self) -> bool {
         matches!(self.fate, Fate::Complete | Fate::Partial)
     }
 
-    pub const fn is_failure(&self) -> bool {
+    pub(crate) const fn is_failure(&self) -> bool {
         matches!(self.fate, Fate::Failed | Fate::Overdue)
     }
 
-    pub fn is_bad(&self) -> bool {
+    pub(crate) fn is_bad(&self) -> bool {
         self.is_failure() || self.fate == Fate::Partial || self.is_slow
     }
 
-    pub fn is_in(&self, group: &str) -> bool {
+    pub(crate) fn is_in(&self, group: &str) -> bool {
         ["all", &self.source, &self.kind].contains(&group)
     }
 }
 
 #[derive(Clone, Copy, Debug)]
-pub struct Period {
+pub(crate) struct Period {
     pub start: u64,
     /// `u64::MAX` if it lasts.
     pub end: u64,
 }
 
-pub fn periods(trace: &Trace) -> Vec<Period> {
+pub(crate) fn periods(trace: &Trace) -> Vec<Period> {
     let mut periods: Vec<Period> = Vec::new();
     let mut active = BTreeSet::new();
     for record in &trace.records {
@@ -79,7 +79,10 @@ pub fn periods(trace: &Trace) -> Vec<Period> {
 }
 
 /// Returns the lowest latency that `percent` of some requests do not exceed.
-pub fn percentile<'a>(requests: impl Iterator<Item = &'a Request>, percent: usize) -> Option<u64> {
+pub(crate) fn percentile<'a>(
+    requests: impl Iterator<Item = &'a Request>,
+    percent: usize,
+) -> Option<u64> {
     let mut latencies: Vec<u64> = requests.map(Request::latency).collect();
     latencies.sort_unstable();
     let enough = (1..=latencies.len()).find(|count| count * 100 >= latencies.len() * percent)?;
@@ -87,7 +90,7 @@ pub fn percentile<'a>(requests: impl Iterator<Item = &'a Request>, percent: usiz
 }
 
 /// Returns the requests of each source and kind, in the order in which they began.
-pub fn streams(trace: &Trace, periods: &[Period]) -> Vec<Vec<Request>> {
+pub(crate) fn streams(trace: &Trace, periods: &[Period]) -> Vec<Vec<Request>> {
     let graph = trace.scenario.service_graph().expect("a service graph");
     let mut raw: Vec<_> = trace.requests.values().collect();
     raw.retain(|request| matches!(request.id.0, Address::Client(_)));

@@ -21,7 +21,7 @@ struct Step<'a> {
     who: Address,
 }
 
-pub fn is_true(session: &Session, walkthrough: &Walkthrough, event: &KeyEvent) -> bool {
+pub(crate) fn is_true(session: &Session, walkthrough: &Walkthrough, event: &KeyEvent) -> bool {
     let Some(record) = session.record(event.record()) else { return false };
     let step = Step { session, scene: session.snapshot(), record, who: event.node };
     let checked = step

@@ -30,7 +30,7 @@ fn has_right_word(session: &Session, headline: &Headline) -> bool {
 }
 
 /// Returns `false` for a sentence that is no verdict at all.
-pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
+pub(crate) fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
     let [verdict, _] = &headline.explanation;
     let newest = seen.latest_fault().expect("a fault");
     if verdict.starts_with("No effect so far") || !newest.has_acted {

@@ -22,7 +22,7 @@ pub(super) enum NodeFault<'a> {
 }
 
 impl<'a> NodeFault<'a> {
-    pub const fn spec(self) -> &'a FaultSpec {
+    pub(crate) const fn spec(self) -> &'a FaultSpec {
         match self {
             NodeFault::Own(spec) | NodeFault::ExtraLoad(spec) => spec,
         }
@@ -87,7 +87,7 @@ pub(super) struct FaultLabel {
 impl FaultLabel {
     /// Names a fault for a card whose lines have `room` columns. Without a fault, the label is
     /// empty.
-    pub fn new(fault: Option<NodeFault<'_>>, room: usize) -> FaultLabel {
+    pub(crate) fn new(fault: Option<NodeFault<'_>>, room: usize) -> FaultLabel {
         let Some(spec) = fault.map(NodeFault::spec) else { return FaultLabel::default() };
         let full_name = fault_descriptions::fault_name(spec);
         let class = faults::class(spec).title();

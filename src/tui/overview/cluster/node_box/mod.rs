@@ -64,7 +64,7 @@ pub(super) struct NodeCards<'a> {
 }
 
 impl<'a> NodeCards<'a> {
-    pub fn new(
+    pub(crate) fn new(
         summary: &'a RunSummary<'a>,
         options: &ViewOptions<'_>,
         target: Option<Address>,
@@ -85,7 +85,7 @@ impl<'a> NodeCards<'a> {
 
     /// Returns a node's card for the ring of nodes. A *compact* ring has few rows, so it leaves out
     /// details such as the zone.
-    pub fn card(&self, node: &NodeSnapshot, size: Size, is_ring_compact: bool) -> Card {
+    pub(crate) fn card(&self, node: &NodeSnapshot, size: Size, is_ring_compact: bool) -> Card {
         let room = Card::room(size.width);
         let rows = usize::from(size.height - BORDER_ROWS);
         let empty = self.empty_card(node, size);
@@ -115,7 +115,7 @@ impl<'a> NodeCards<'a> {
     }
 
     /// Returns a card for a list, which shows as many of its lines as fit in one row.
-    pub fn row(&self, node: &NodeSnapshot) -> Card {
+    pub(crate) fn row(&self, node: &NodeSnapshot) -> Card {
         let mut card = self.empty_card(node, Size::ZERO);
         card.fault = FaultLabel::new(self.fault(node), ROW_PART_WIDTH).wordings;
         if let Some(lines) = self.correlation_clues(node, ROW_PART_WIDTH) {
@@ -132,7 +132,7 @@ impl<'a> NodeCards<'a> {
     }
 
     /// Returns a card with only its border, name, role, epoch and zone.
-    pub fn empty_card(&self, node: &NodeSnapshot, size: Size) -> Card {
+    pub(crate) fn empty_card(&self, node: &NodeSnapshot, size: Size) -> Card {
         let role = self.role_label(node);
         // A role such as follower has no colour of its own.
         let role_style_or =
@@ -165,7 +165,7 @@ impl<'a> NodeCards<'a> {
     }
 
     /// Returns a node's name and a symbol for its fault, padded to `width` columns.
-    pub fn label(&self, node: &NodeSnapshot, width: usize) -> Spans {
+    pub(crate) fn label(&self, node: &NodeSnapshot, width: usize) -> Spans {
         let name = node.address.to_string();
         let style =
             if self.target == Some(node.address) { StyleRole::Selection } else { StyleRole::Title };
@@ -180,7 +180,7 @@ impl<'a> NodeCards<'a> {
     }
 
     /// Returns the width of the longest name and role.
-    pub fn title_width(&self) -> u16 {
+    pub(crate) fn title_width(&self) -> u16 {
         let terminology = self.run.terminology();
         let nodes = self.run.snapshot.nodes.iter();
         let titles =

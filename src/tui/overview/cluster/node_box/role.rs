@@ -28,7 +28,7 @@ pub(super) struct RoleLabel {
 
 impl NodeCards<'_> {
     /// Returns the longest label for a node's role that fits in `room` columns.
-    pub fn role_word(&self, node: &NodeSnapshot, room: usize) -> (StyleRole, String) {
+    pub(crate) fn role_word(&self, node: &NodeSnapshot, room: usize) -> (StyleRole, String) {
         let RoleLabel { style, wordings, .. } = self.role_label(node);
         (style, wordings.into_iter().find(|wording| wording.width() <= room).unwrap_or_default())
     }

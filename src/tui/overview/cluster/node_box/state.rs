@@ -22,12 +22,12 @@ const BAR_MIN_WIDTH: usize = 4;
 
 impl NodeCards<'_> {
     /// Returns whether the cards show the protocol's facts, and not the log.
-    pub fn has_facts(&self) -> bool {
+    pub(crate) fn has_facts(&self) -> bool {
         self.diagram.is_some()
     }
 
     /// Returns the number of lines that a card has while nothing is wrong.
-    pub fn usual_lines(&self) -> u16 {
+    pub(crate) fn usual_lines(&self) -> u16 {
         // Without facts, there is one line for the log and one for the timer.
         let Some(diagram) = self.diagram else { return 2 };
         let nodes = self.run.snapshot.nodes.iter();

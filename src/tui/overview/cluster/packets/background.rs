@@ -24,7 +24,7 @@ const SUBDUED: Colours = Colours { line: StyleRole::Muted, label: StyleRole::Tex
 
 impl Chooser<'_, '_> {
     /// Adds the arrows, until `packets` has as many as two periods allow.
-    pub fn add_background(&self, packets: &mut Vec<Packet>) {
+    pub(crate) fn add_background(&self, packets: &mut Vec<Packet>) {
         let is_grid = !has_cards(self.frame.run());
         let per_period = if is_grid { GRID_BACKGROUND_MAX } else { CARDS_BACKGROUND_MAX };
         // While a failure detector has no suspicion to spread, its routine probes are all that the

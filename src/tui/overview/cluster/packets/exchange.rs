@@ -49,11 +49,11 @@ struct Rank {
 
 impl Exchange {
     /// Returns whether a fault has forged, dropped or delayed any of its messages.
-    pub fn has_impaired(&self) -> bool {
+    pub(crate) fn has_impaired(&self) -> bool {
         self.messages.iter().any(Message::is_impaired)
     }
 
-    pub fn has_forged(&self) -> bool {
+    pub(crate) fn has_forged(&self) -> bool {
         self.messages.iter().any(Message::is_forged)
     }
 

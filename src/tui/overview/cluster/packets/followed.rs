@@ -250,7 +250,7 @@ impl Chooser<'_, '_> {
     }
 
     /// Returns an arrow that has grown to `progress`. The legend does not list it.
-    pub fn arrow(&self, message: Message, progress: f32) -> Option<Packet> {
+    pub(crate) fn arrow(&self, message: Message, progress: f32) -> Option<Packet> {
         let visible = Visible { message, progress, is_whole: false };
         let mut packet = visible.packet(self.frame, self.card_of)?;
         if message.is_forged() {

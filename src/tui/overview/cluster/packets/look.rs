@@ -43,7 +43,7 @@ pub(super) enum Impairment {
 
 impl Impairment {
     /// Returns whether this impairment is more important to show than `other`.
-    pub fn outranks(self, other: Impairment) -> bool {
+    pub(crate) fn outranks(self, other: Impairment) -> bool {
         self < other
     }
 }
@@ -64,7 +64,7 @@ pub(super) struct Visible {
 }
 
 impl Message {
-    pub fn of(frame: &Frame<'_>, path: MessagePath) -> Message {
+    pub(crate) fn of(frame: &Frame<'_>, path: MessagePath) -> Message {
         let arrival = match path.end {
             End::Open { due } => due.unwrap_or(frame.now()),
             End::Arrived { at, .. } | End::Lost { at, .. } => at,
@@ -87,21 +87,21 @@ impl Message {
         Message { path, impairment }
     }
 
-    pub fn is_impaired(&self) -> bool {
+    pub(crate) fn is_impaired(&self) -> bool {
         self.impairment != Impairment::None
     }
 
-    pub fn is_forged(&self) -> bool {
+    pub(crate) fn is_forged(&self) -> bool {
         self.impairment == Impairment::Forged
     }
 
     /// Returns whether it is dropped at its sender or by a partition.
-    pub fn is_dropped_early(&self, frame: &Frame<'_>) -> bool {
+    pub(crate) fn is_dropped_early(&self, frame: &Frame<'_>) -> bool {
         matches!(self.outcome(frame), Delivery::Lost(Loss::AtSender | Loss::AtWall))
     }
 
     /// Returns the message as a whole arrow, with the progress that it has made by `now`.
-    pub fn whole_arrow(self, now: Instant) -> Visible {
+    pub(crate) fn whole_arrow(self, now: Instant) -> Visible {
         let progress = match self.path.end {
             End::Open { due: Some(due) } => {
                 motion::fraction_elapsed(self.path.sent_at, due, now).min(ALMOST_THERE)
@@ -115,7 +115,7 @@ impl Message {
     /// Returns a sort key for the order in which messages get room for their labels: impaired
     /// messages first, then those between nodes, and then control messages. Of two that are alike,
     /// the older comes first, so that it keeps its label.
-    pub fn label_priority(&self) -> impl Ord + use<> {
+    pub(crate) fn label_priority(&self) -> impl Ord + use<> {
         let involves_client = !is_between_nodes(&self.path);
         let is_routine = self.class() != MessageClass::Control;
         (self.impairment, involves_client, is_routine, self.path.sent)
@@ -253,7 +253,7 @@ struct Names {
 
 impl Visible {
     /// Returns what the stage draws. Returns `None` if the sender or the receiver has no card.
-    pub fn packet(&self, frame: &Frame<'_>, card_of: CardOf<'_>) -> Option<Packet> {
+    pub(crate) fn packet(&self, frame: &Frame<'_>, card_of: CardOf<'_>) -> Option<Packet> {
         let Visible { message, progress, is_whole } = *self;
         let from = card_of(message.path.from)?;
         let to = card_of(message.path.to)?;

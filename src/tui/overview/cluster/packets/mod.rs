@@ -93,7 +93,7 @@ impl Traffic {
     /// Chooses among the messages whose sender and receiver have a card. The monitor's last probe
     /// (health check) of the node `probed` stays in the picture, as it would otherwise be there
     /// only for a moment.
-    pub fn read(
+    pub(crate) fn read(
         frame: &Frame<'_>,
         card_of: CardOf<'_>,
         probed: Option<Address>,

@@ -32,12 +32,16 @@ pub(in super::super) struct Motion<'a> {
 }
 
 impl<'a> Motion<'a> {
-    pub const fn new(session: &'a Session, clock: RealClock<'a>, now: Instant) -> Motion<'a> {
+    pub(crate) const fn new(
+        session: &'a Session,
+        clock: RealClock<'a>,
+        now: Instant,
+    ) -> Motion<'a> {
         Motion { session, clock, now }
     }
 
     /// Returns how much of its way a message has covered, if it is on the screen.
-    pub fn progress(&self, path: &MessagePath) -> Option<f32> {
+    pub(crate) fn progress(&self, path: &MessagePath) -> Option<f32> {
         let start_us = self.start_us(path.sent, CAUSES_MAX).unwrap_or(self.real_us(path.sent_at));
         let elapsed_us = self.real_us(self.now) - start_us;
         // The message is a response that still waits for its cause to arrive on the screen.
@@ -94,27 +98,27 @@ impl<'a> Motion<'a> {
     }
 
     /// Returns the real time at which a simulated time was on the screen.
-    pub fn real_us(&self, at: Instant) -> i64 {
+    pub(crate) fn real_us(&self, at: Instant) -> i64 {
         self.clock.real_us(at)
     }
 
     /// Returns the real time that has passed since a simulated time was on the screen.
-    pub fn elapsed_us(&self, at: Instant) -> i64 {
+    pub(crate) fn elapsed_us(&self, at: Instant) -> i64 {
         self.real_us(self.now) - self.real_us(at)
     }
 
     /// Returns a simulated time that was on the screen at least `duration_us` ago.
-    pub fn ago(&self, duration_us: i64) -> Instant {
+    pub(crate) fn ago(&self, duration_us: i64) -> Instant {
         self.clock.before(self.now, duration_us)
     }
 
     /// Returns whether a message that was dropped at `at` is still on the screen.
-    pub fn is_drop_visible(&self, at: Instant) -> bool {
+    pub(crate) fn is_drop_visible(&self, at: Instant) -> bool {
         self.elapsed_us(at) < DROP_VISIBLE_US
     }
 
     /// Returns a time such that no message that ended before it is still on the screen.
-    pub fn since(&self) -> Instant {
+    pub(crate) fn since(&self) -> Instant {
         // A message may wait one crossing for its cause, take another to cross, and then stay
         // visible where it was dropped.
         self.ago(2 * CROSSING_US + DROP_VISIBLE_US)

@@ -47,7 +47,7 @@ pub enum AttemptOutcome {
 
 impl AttemptOutcome {
     /// Returns whether the outcome says why the attempt failed.
-    pub const fn has_reason(self) -> bool {
+    pub(crate) const fn has_reason(self) -> bool {
         match self {
             AttemptOutcome::Failed(CallFailure::Error) => false,
             AttemptOutcome::TimedOut(Some(_))
@@ -117,7 +117,7 @@ impl History {
 
 /// The attempts of every request that is open, failed or was slow.
 #[derive(Debug, Default)]
-pub struct AttemptLog {
+pub(crate) struct AttemptLog {
     /// A request that takes longer than this is slow.
     slo: Span,
     is_service_graph: bool,
@@ -138,7 +138,7 @@ pub struct AttemptLog {
 }
 
 impl AttemptLog {
-    pub fn new(scenario: &Scenario) -> AttemptLog {
+    pub(crate) fn new(scenario: &Scenario) -> AttemptLog {
         let protocol = scenario.protocol.facts();
         AttemptLog {
             slo: scenario.bounds.on_time,
@@ -149,7 +149,7 @@ impl AttemptLog {
         }
     }
 
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         let Some(cause) = first_cause(record) else { return };
         if let EventKind::Dropped { why: reason, .. } = record.what {
             self.on_drop(cause, reason);
@@ -380,7 +380,7 @@ impl AttemptLog {
     }
 
     /// Returns whether the first running node that a request reached served it without delay.
-    pub fn is_served_at_once(&self, request: Request) -> bool {
+    pub(crate) fn is_served_at_once(&self, request: Request) -> bool {
         let Some(history) = self.requests.get(&request) else { return false };
         history.is_served
             && history.attempts.iter().all(|attempt| match attempt.outcome {
@@ -396,19 +396,19 @@ impl AttemptLog {
 
     /// Returns whether a request is a read in a commit protocol, which one participant answers
     /// alone.
-    pub fn is_local_read(&self, request: Request) -> bool {
+    pub(crate) fn is_local_read(&self, request: Request) -> bool {
         self.runs_transactions && self.requests.get(&request).is_some_and(|history| history.is_read)
     }
 
     /// Returns whether a request ended with a rejection or an abort.
-    pub fn is_rejected(&self, request: Request) -> bool {
+    pub(crate) fn is_rejected(&self, request: Request) -> bool {
         self.attempts(request)
             .last()
             .is_some_and(|attempt| attempt.outcome == Some(AttemptOutcome::Rejected))
     }
 
     /// Lists the nodes to which the attempts of a failed or slow request were sent.
-    pub fn nodes(&self, request: Request) -> BTreeSet<Address> {
+    pub(crate) fn nodes(&self, request: Request) -> BTreeSet<Address> {
         self.attempts(request).iter().flat_map(|attempt| &attempt.nodes).copied().collect()
     }
 }

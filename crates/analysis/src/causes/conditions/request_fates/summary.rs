@@ -45,7 +45,7 @@ impl AttemptOutcome {
 impl AttemptLog {
     /// Returns the conditions that say what became of the `harmed` requests: the main outcomes of
     /// their attempts, and whether writes took effect although they failed.
-    pub fn outcomes(&self, harmed: &BTreeSet<Request>) -> Vec<Condition> {
+    pub(crate) fn outcomes(&self, harmed: &BTreeSet<Request>) -> Vec<Condition> {
         let conditions = [self.describe_attempts(harmed), self.describe_failed_writes(harmed)];
         conditions.into_iter().flatten().collect()
     }

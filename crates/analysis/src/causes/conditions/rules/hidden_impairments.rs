@@ -36,7 +36,7 @@ pub(super) struct HiddenImpairments {
 
 impl HiddenImpairments {
     /// Logs `message`, which has just been delivered, if it hides that its sender is impaired.
-    pub fn on_delivery(
+    pub(crate) fn on_delivery(
         &mut self,
         observation: &Observation<'_>,
         sender: Address,
@@ -91,7 +91,12 @@ impl HiddenImpairments {
         is_heartbeat.then(|| Fact::at_node(sender, UNNOTICED).labelled(message.kind.name))
     }
 
-    pub fn on_suspicion(&mut self, cluster: &Cluster, suspect: Address, log: &mut ConditionLog) {
+    pub(crate) fn on_suspicion(
+        &mut self,
+        cluster: &Cluster,
+        suspect: Address,
+        log: &mut ConditionLog,
+    ) {
         self.suspected.insert(suspect);
         // In Raft and Paxos, wait for `on_election`. The campaign that follows a suspicion may come
         // to nothing.
@@ -106,7 +111,7 @@ impl HiddenImpairments {
 
     /// Handles an election that begins or is won. The leader's heartbeats no longer keep it in
     /// office.
-    pub fn on_election(&mut self, log: &mut ConditionLog) {
+    pub(crate) fn on_election(&mut self, log: &mut ConditionLog) {
         self.unchallenged_since = None;
         for fact in std::mem::take(&mut self.unnoticed) {
             log.amend(&fact, NOTICED_LATER);
@@ -114,20 +119,20 @@ impl HiddenImpairments {
     }
 
     /// Starts to time how long a newly impaired leader stays in office.
-    pub const fn on_leader_impaired(&mut self, now: Instant) {
+    pub(crate) const fn on_leader_impaired(&mut self, now: Instant) {
         self.unchallenged_since = Some(now);
     }
 
     /// Handles a change after which no leader is impaired. If one was, and it has crashed or
     /// stepped down, that counts as an election. Call `forget_recovered` first.
-    pub fn on_no_impaired_leader(&mut self, log: &mut ConditionLog) {
+    pub(crate) fn on_no_impaired_leader(&mut self, log: &mut ConditionLog) {
         if self.unchallenged_since.is_some() {
             self.on_election(log);
         }
     }
 
     /// Forgets the nodes that have recovered, so that their log entries stay `UNNOTICED`.
-    pub fn forget_recovered(&mut self, cluster: &Cluster) {
+    pub(crate) fn forget_recovered(&mut self, cluster: &Cluster) {
         self.unnoticed
             .retain(|fact| fact.node.is_some_and(|node| cluster.impairment(node).is_some()));
     }

@@ -22,7 +22,7 @@ const JOIN_EVENT: &str = "makes n# a member";
 const LEAVE_EVENT: &str = "removes n# from the members";
 
 /// Returns whether an event may change the configuration that a node uses.
-pub fn changes_configuration(event: &ProtocolEvent) -> bool {
+pub(crate) fn changes_configuration(event: &ProtocolEvent) -> bool {
     match event {
         ProtocolEvent::Other(name, _) => [JOIN_EVENT, LEAVE_EVENT].contains(name),
         // A configuration entry has a content hash but, unlike a command, no client request ID.
@@ -43,7 +43,7 @@ struct LogEntry {
 
 /// Tracks the membership configurations in each node's replicated log.
 #[derive(Debug, Default)]
-pub struct Configurations {
+pub(crate) struct Configurations {
     initial: Members,
     /// Whether some node is not a member of the initial configuration.
     has_non_member: bool,
@@ -57,7 +57,7 @@ pub struct Configurations {
 
 impl Configurations {
     /// Processes a trace record, and returns whether it may have changed a node's configuration.
-    pub fn observe(&mut self, record: &Record) -> bool {
+    pub(crate) fn observe(&mut self, record: &Record) -> bool {
         let Some(node) = record.who else { return false };
         let EventKind::Noted(event) = &record.what else { return false };
         // The roles at time zero give the initial configuration. A `Listener` is not a member.
@@ -120,12 +120,12 @@ impl Configurations {
     }
 
     /// Returns whether the membership has changed, or some node is waiting outside it.
-    pub fn can_change(&self) -> bool {
+    pub(crate) fn can_change(&self) -> bool {
         self.has_non_member || !self.members_by_hash.is_empty()
     }
 
     /// Returns the configuration that a node uses, or `None` if all nodes are permanent members.
-    pub fn used_by(&self, node: Address) -> Option<&Members> {
+    pub(crate) fn used_by(&self, node: Address) -> Option<&Members> {
         if !self.can_change() {
             return None;
         }

@@ -74,7 +74,7 @@ impl Rule for Messages {
 }
 
 impl Messages {
-    pub fn new(scenario: &Scenario) -> Messages {
+    pub(crate) fn new(scenario: &Scenario) -> Messages {
         Messages {
             normal_latency: noise(&scenario.network),
             in_flight: BTreeMap::new(),

@@ -58,7 +58,7 @@ impl Rule for Overload {
 }
 
 impl Overload {
-    pub fn new(scenario: &Scenario) -> Overload {
+    pub(crate) fn new(scenario: &Scenario) -> Overload {
         Overload {
             attempts: scenario.services().is_none().then(TrafficMeter::default),
             is_capacity_limited: !scenario.has_unlimited_capacity(),
@@ -138,7 +138,7 @@ pub(super) struct LoadRise {
 }
 
 impl LoadRise {
-    pub const fn kind(&self) -> ConditionKind {
+    pub(crate) const fn kind(&self) -> ConditionKind {
         ConditionKind::LoadRise { normal: self.normal }
     }
 }
@@ -146,7 +146,7 @@ impl LoadRise {
 impl TrafficMeter {
     /// Counts one request. Returns the interval that just ended if it is part of a rise to about
     /// twice the baseline request rate or more.
-    pub fn count_request(&mut self, observation: &Observation<'_>) -> Option<LoadRise> {
+    pub(crate) fn count_request(&mut self, observation: &Observation<'_>) -> Option<LoadRise> {
         let index = observation.record.at.0 / RATE_INTERVAL.0;
         if index == self.current.index {
             self.current.requests += 1;
@@ -201,13 +201,13 @@ impl TrafficMeter {
 
     /// Returns whether the last completed interval had a high rate, and ended at most two intervals
     /// ago.
-    pub fn is_rate_high(&self, now: Instant) -> bool {
+    pub(crate) fn is_rate_high(&self, now: Instant) -> bool {
         self.high_until.is_some_and(|end| now.since(end).0 <= RATE_INTERVAL.0 * 2)
     }
 
     /// Records a response's latency. If it is far above the mean from before the first fault,
     /// returns that mean.
-    pub fn record_response(
+    pub(crate) fn record_response(
         &mut self,
         observation: &Observation<'_>,
         latency: Span,

@@ -32,7 +32,7 @@ pub(super) struct PoolWaits {
 
 impl PoolWaits {
     /// Processes a record that `calls` has already seen.
-    pub fn observe(&mut self, record: &Record, graph: &ServiceGraph, calls: &OpenCalls) {
+    pub(crate) fn observe(&mut self, record: &Record, graph: &ServiceGraph, calls: &OpenCalls) {
         let Some(instance) = record.who else { return };
         let Some(service) = graph.service_of(instance) else { return };
         match record.what {
@@ -93,7 +93,12 @@ impl PoolWaits {
     }
 
     /// Lists the pools of `node` for which calls are waiting.
-    pub fn facts(&self, node: Address, graph: &ServiceGraph, calls: &OpenCalls) -> Vec<Fact> {
+    pub(crate) fn facts(
+        &self,
+        node: Address,
+        graph: &ServiceGraph,
+        calls: &OpenCalls,
+    ) -> Vec<Fact> {
         let Some(pools) = self.overloaded.get(&node) else { return Vec::new() };
         let Some(service) = graph.service_of(node) else { return Vec::new() };
         let mut facts = Vec::new();

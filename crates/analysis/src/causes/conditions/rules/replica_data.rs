@@ -105,7 +105,7 @@ impl Rule for Replicas {
 }
 
 impl Replicas {
-    pub fn new(scenario: &Scenario) -> Replicas {
+    pub(crate) fn new(scenario: &Scenario) -> Replicas {
         Replicas { deduplicates: !is_switch_off(scenario, IDEMPOTENCY), ..Replicas::default() }
     }
 

@@ -65,7 +65,7 @@ impl Rule for Rotation {
 }
 
 impl Rotation {
-    pub fn new(scenario: &Scenario) -> Option<Rotation> {
+    pub(crate) fn new(scenario: &Scenario) -> Option<Rotation> {
         Some(Rotation {
             graph: scenario.service_graph()?,
             removed: BTreeSet::new(),

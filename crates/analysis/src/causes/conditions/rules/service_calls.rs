@@ -70,7 +70,7 @@ impl Rule for Services {
 }
 
 impl Services {
-    pub fn new(scenario: &Scenario) -> Option<Services> {
+    pub(crate) fn new(scenario: &Scenario) -> Option<Services> {
         let graph = scenario.service_graph()?;
         let calls = OpenCalls::new(graph.clone());
         Some(Services {

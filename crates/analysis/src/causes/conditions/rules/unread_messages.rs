@@ -71,7 +71,7 @@ impl Rule for UnreadMessages {
 }
 
 impl UnreadMessages {
-    pub fn new(scenario: &Scenario) -> UnreadMessages {
+    pub(crate) fn new(scenario: &Scenario) -> UnreadMessages {
         UnreadMessages {
             normal_latency: noise(&scenario.network),
             arrivals: BTreeMap::new(),

@@ -33,7 +33,7 @@ pub(super) struct VoteTally {
 
 impl VoteTally {
     /// Notes the vote that `record` reports.
-    pub fn cast(&mut self, record: &Record, voter: Address, candidate: Address, epoch: u64) {
+    pub(crate) fn cast(&mut self, record: &Record, voter: Address, candidate: Address, epoch: u64) {
         if voter == candidate {
             self.count(voter, candidate, epoch);
             return;
@@ -45,7 +45,7 @@ impl VoteTally {
     }
 
     /// Counts a vote if `record` shows that it has reached its candidate.
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         let EventKind::Delivered { from: voter, .. } = record.what else { return };
         let Some(candidate) = record.who else { return };
         let Some(&vote) = self.in_flight.get(&(voter, candidate)) else { return };
@@ -68,12 +68,12 @@ impl VoteTally {
         }
     }
 
-    pub fn has_votes(&self, candidate: Address) -> bool {
+    pub(crate) fn has_votes(&self, candidate: Address) -> bool {
         self.received.contains_key(&candidate)
     }
 
     /// Forgets the votes that `candidate` has received, and returns its voters in `epoch`.
-    pub fn take_voters(&mut self, candidate: Address, epoch: u64) -> Vec<Address> {
+    pub(crate) fn take_voters(&mut self, candidate: Address, epoch: u64) -> Vec<Address> {
         match self.received.remove(&candidate) {
             Some(votes) if votes.epoch == epoch => Vec::from_iter(votes.voters),
             _ => Vec::new(),

@@ -43,7 +43,7 @@ const ATTEMPT_TIMER: &str = ClientTimer::AttemptTimeout { serial: 0 }.name();
 
 /// The faults and the part of the trace that a search covers.
 #[derive(Clone, Copy)]
-pub struct SearchScope<'a> {
+pub(crate) struct SearchScope<'a> {
     /// The candidate faults whose effects may have been contained.
     pub suspects: &'a [FaultId],
     pub first_record: EventId,

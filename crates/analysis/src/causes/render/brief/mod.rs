@@ -103,7 +103,7 @@ pub struct Brief {
 
 /// How many requests an outage harmed, and how.
 #[derive(Clone, Copy)]
-pub struct OutageSize {
+pub(crate) struct OutageSize {
     pub harm: Harm,
     pub requests: u64,
 }
@@ -138,7 +138,7 @@ impl Priority {
 }
 
 /// Collects the steps of an explanation, and then writes a [`Brief`].
-pub struct BriefWriter<'a> {
+pub(crate) struct BriefWriter<'a> {
     session: &'a Session,
     narrator: Narrator,
     values: ValueNames,
@@ -149,7 +149,7 @@ pub struct BriefWriter<'a> {
 }
 
 impl<'a> BriefWriter<'a> {
-    pub fn new(
+    pub(crate) fn new(
         session: &'a Session,
         detector: Option<&'a ConditionDetector>,
         harmed: Vec<HarmedRequest>,
@@ -165,7 +165,7 @@ impl<'a> BriefWriter<'a> {
     }
 
     /// Offers a step for the explanation. `error` is its form in the full report.
-    pub fn add(&mut self, step: &Step<'_>, error: &Finding) {
+    pub(crate) fn add(&mut self, step: &Step<'_>, error: &Finding) {
         // Nothing shows that an aside led to the failure.
         if step.is_aside {
             return;
@@ -229,7 +229,7 @@ impl<'a> BriefWriter<'a> {
     }
 
     /// Writes the explanation of `chain`.
-    pub fn finish(
+    pub(crate) fn finish(
         mut self,
         chain: &Chain,
         outage_size: Option<OutageSize>,

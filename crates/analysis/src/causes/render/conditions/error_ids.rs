@@ -8,7 +8,7 @@ use faultlab_protocols::oracles::client_harm::Harm;
 use faultlab_protocols::oracles::{Finding, Severity, Subject, display_names};
 
 /// Returns the display name of an error, such as "quorum lost" for the JSON ID "no quorum".
-pub fn error_name(error: &Finding) -> &'static str {
+pub(crate) fn error_name(error: &Finding) -> &'static str {
     match error.property {
         "no quorum" => "quorum lost",
         "failed write is read" => "failed write takes effect",
@@ -57,7 +57,7 @@ pub fn error_name(error: &Finding) -> &'static str {
 
 /// Returns whether an error is a step from a fault to `harm`, and not a symptom or a bystander.
 /// `can_miss_writes` says that read and write quorums need not overlap.
-pub fn is_link(error: &Finding, harm: Harm, can_miss_writes: bool) -> bool {
+pub(crate) fn is_link(error: &Finding, harm: Harm, can_miss_writes: bool) -> bool {
     match error.property {
         "elected"
         | "transaction outcome"
@@ -81,7 +81,7 @@ pub fn is_link(error: &Finding, harm: Harm, can_miss_writes: bool) -> bool {
 }
 
 /// Returns whether a step is the protocol responding to an error as it is designed to.
-pub fn is_reaction(step: &Finding) -> bool {
+pub(crate) fn is_reaction(step: &Finding) -> bool {
     const REACTIONS: [&str; 15] = [
         "elected",
         "still heard",
@@ -103,7 +103,7 @@ pub fn is_reaction(step: &Finding) -> bool {
 }
 
 /// Returns whether an error's name is a term to learn. Other names only repeat their sentences.
-pub fn is_term(error: &Finding) -> bool {
+pub(crate) fn is_term(error: &Finding) -> bool {
     const TERMS: [&str; 19] = [
         "no quorum",
         "cut apart",

@@ -87,7 +87,7 @@ fn impairment_phrase(impairment: Impairment, nodes: usize) -> &'static str {
 
 /// Describes the steps of a failure's explanation, using the scenario's protocol terminology and
 /// service names.
-pub struct Narrator {
+pub(crate) struct Narrator {
     protocol: Characteristics,
     terms: &'static Terminology,
     graph: Option<ServiceGraph>,
@@ -132,7 +132,7 @@ impl SentenceContext<'_> {
 }
 
 impl Narrator {
-    pub fn new(scenario: &Scenario, is_custom: bool, values: ValueNames) -> Narrator {
+    pub(crate) fn new(scenario: &Scenario, is_custom: bool, values: ValueNames) -> Narrator {
         let entry = scenario.protocol.entry();
         Narrator {
             protocol: scenario.characteristics(is_custom),
@@ -151,12 +151,12 @@ impl Narrator {
     }
 
     /// Identifies the service of which a node is an instance, if the scenario has services.
-    pub fn service(&self, node: Address) -> Option<usize> {
+    pub(crate) fn service(&self, node: Address) -> Option<usize> {
         Some(usize::from(self.graph.as_ref()?.service_of(node)?.first_instance))
     }
 
     /// Converts a step into a `Finding`, whose text has its count or end time.
-    pub fn to_finding(&self, step: &Step<'_>, ending: Option<Ending>) -> Finding {
+    pub(crate) fn to_finding(&self, step: &Step<'_>, ending: Option<Ending>) -> Finding {
         let condition = step.main();
         let mut text = match condition.finding() {
             Some(finding) => self.values.rename(&finding.text),
@@ -186,7 +186,7 @@ impl Narrator {
     }
 
     /// Describes a step without counts, times or request ids.
-    pub fn sentence(&self, step: &Step<'_>) -> String {
+    pub(crate) fn sentence(&self, step: &Step<'_>) -> String {
         let fact = &step.main().fact;
         // The sentence on an impaired role, such as the leader, is about one node only.
         let nodes = match fact.kind {
@@ -215,7 +215,7 @@ impl Narrator {
 
     /// Extends `statement`, which is about the node of an oracle's finding, to the other nodes of
     /// the step. For example, it appends `(likewise n2 and n3)` to a statement about n1.
-    pub fn extend_to_all(&self, step: &Step<'_>, statement: String) -> String {
+    pub(crate) fn extend_to_all(&self, step: &Step<'_>, statement: String) -> String {
         let fact = &step.main().fact;
         let mut nodes = step.nodes();
         let is_about_pair = fact.peer.is_some();
@@ -236,7 +236,7 @@ impl Narrator {
     }
 
     /// Returns a sentence on which rule or setting makes a condition harmful, if one applies.
-    pub fn protocol_rule(&self, fact: &Fact) -> Option<String> {
+    pub(crate) fn protocol_rule(&self, fact: &Fact) -> Option<String> {
         match &fact.kind {
             ConditionKind::Timeouts { timeout, .. } => {
                 self.edge(fact.peer, fact.node)?.explain_timeouts(*timeout)

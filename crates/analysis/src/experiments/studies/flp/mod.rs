@@ -25,7 +25,7 @@ use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment flp`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "flp",
     title: "how long an adversarial scheduler can prevent a decision (FLP impossibility)",
     parameters: PARAMETERS,

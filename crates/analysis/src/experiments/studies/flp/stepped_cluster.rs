@@ -75,7 +75,7 @@ pub(super) struct SteppedCluster<P: Protocol> {
 
 impl<P: SteppedProtocol> SteppedCluster<P> {
     /// Boots a cluster and delivers the initial client requests.
-    pub fn new(protocol: P, nodes: u16) -> SteppedCluster<P> {
+    pub(crate) fn new(protocol: P, nodes: u16) -> SteppedCluster<P> {
         let mut cluster = SteppedCluster {
             protocol,
             states: Vec::new(),
@@ -101,38 +101,38 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
         cluster
     }
 
-    pub fn state(&self, node: u16) -> &P::State {
+    pub(crate) fn state(&self, node: u16) -> &P::State {
         &self.states[index_of(node)]
     }
 
     /// Iterates over the node numbers, from 1, with each node's state.
-    pub fn states(&self) -> impl Iterator<Item = (u16, &P::State)> {
+    pub(crate) fn states(&self) -> impl Iterator<Item = (u16, &P::State)> {
         (1..).zip(&self.states)
     }
 
     /// Returns the number of deliveries and timer expiries so far.
-    pub fn steps(&self) -> u64 {
+    pub(crate) fn steps(&self) -> u64 {
         self.steps
     }
 
     /// Returns the scheduler step at which a node first decided, if any has.
-    pub fn decided_at_step(&self) -> Option<u64> {
+    pub(crate) fn decided_at_step(&self) -> Option<u64> {
         self.decided_at_step
     }
 
     /// Returns the longest delay of any message in steps, including messages still in flight.
-    pub fn longest_wait(&self) -> u64 {
+    pub(crate) fn longest_wait(&self) -> u64 {
         let waits = self.in_flight.iter().map(|message| self.steps - message.sent_at_step);
         waits.max().unwrap_or(0).max(self.longest_wait)
     }
 
     /// Returns the number of decisions that contradicted the first decision for their slot.
-    pub fn disagreements(&self) -> u64 {
+    pub(crate) fn disagreements(&self) -> u64 {
         self.disagreements
     }
 
     /// Executes the delivery or timer expiry that the scheduler chose.
-    pub fn execute(&mut self, next: Move<P::Timer>) {
+    pub(crate) fn execute(&mut self, next: Move<P::Timer>) {
         self.steps += 1;
         match next {
             Move::Deliver(index) => {

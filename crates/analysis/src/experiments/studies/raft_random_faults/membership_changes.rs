@@ -26,7 +26,7 @@ const CHANGE_DELAY: Span = Span::millis(50);
 
 /// Options for how Raft performs membership changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ChangeOptions {
+pub(crate) struct ChangeOptions {
     /// Whether to use joint consensus, which can change several members at once.
     pub joint: bool,
     /// Whether a leader must commit an entry in its own term before it changes the membership.
@@ -34,7 +34,7 @@ pub struct ChangeOptions {
 }
 
 /// Adds membership changes to a scenario with random faults.
-pub fn changing(scenario: Scenario, seed: u64, options: ChangeOptions) -> Scenario {
+pub(crate) fn changing(scenario: Scenario, seed: u64, options: ChangeOptions) -> Scenario {
     let ProtocolSpec::Raft(spec) = scenario.protocol.clone() else { return scenario };
     // The constant is a salt, which makes these bits independent of others derived from the seed.
     let random_bits = mix(seed ^ 0x3E3B);

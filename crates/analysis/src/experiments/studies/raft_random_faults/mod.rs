@@ -32,7 +32,7 @@ use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 
 /// The definition of `faultlab experiment raft-storm`.
-pub const EXPERIMENT: Experiment = Experiment {
+pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "raft-storm",
     title: "whether Raft stays safe under random non-Byzantine faults, and recovers afterwards",
     parameters: PARAMETERS,
@@ -185,7 +185,7 @@ fn build_scenario(seed: u64, settings: &Settings) -> Scenario {
 
 /// Builds the scenario of one trial. The seed determines the cluster size, network, switches and
 /// faults.
-pub fn scenario(seed: u64, fault_count: u32, duration: Span, amnesia: bool) -> Scenario {
+pub(crate) fn scenario(seed: u64, fault_count: u32, duration: Span, amnesia: bool) -> Scenario {
     // Hash the seed with a salt, and take the settings from the bits of the result.
     let random_bits = mix(seed ^ 0x5EED);
     let nodes = 3 + (random_bits % 5) as u16;

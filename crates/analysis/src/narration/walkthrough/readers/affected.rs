@@ -42,11 +42,11 @@ type FirstClaims = BTreeMap<(Address, &'static str, Vec<u64>), FirstClaim>;
 
 impl AffectedMessage<'_> {
     /// Returns what the message is about, such as a request or an instance of agreement.
-    pub fn topic(self, trace: &Trace<'_>) -> Topic {
+    pub(crate) fn topic(self, trace: &Trace<'_>) -> Topic {
         trace.topic(self.message.record)
     }
 
-    pub fn event(self, trace: &Trace<'_>) -> KeyEvent {
+    pub(crate) fn event(self, trace: &Trace<'_>) -> KeyEvent {
         let Message { from, to, .. } = self.message;
         let fact = Fact::AffectsMessage { sent: self.message.send_id(), from, to, harm: self.harm };
         trace.event_showing(self.message, fact)

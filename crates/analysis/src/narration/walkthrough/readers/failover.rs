@@ -42,7 +42,7 @@ pub(super) fn failover(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
 
 impl Failover {
     /// Finds the first failover away from a node that the fault targets.
-    pub fn find(trace: &Trace<'_>) -> Option<Failover> {
+    pub(crate) fn find(trace: &Trace<'_>) -> Option<Failover> {
         let timeouts = trace.since_fault().decisions().filter(|(record, kind)| {
             trace.is_at_peer(record)
                 && suspected_leader(*kind).is_some_and(|leader| trace.is_target(leader))

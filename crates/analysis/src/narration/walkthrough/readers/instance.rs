@@ -43,32 +43,32 @@ pub(super) fn instances<'a>(trace: &'a Trace<'a>) -> Vec<Instance<'a>> {
 }
 
 impl Equivocation<'_> {
-    pub fn event(&self, trace: &Trace<'_>) -> Option<KeyEvent> {
+    pub(crate) fn event(&self, trace: &Trace<'_>) -> Option<KeyEvent> {
         let vote = if self.is_proposal { None } else { Some(self.last_copy.detail.kind.name) };
         trace.event(self.last_copy.record, Fact::Equivocates { vote, sides: self.sides.clone() })
     }
 }
 
 impl Instance<'_> {
-    pub fn records(&self) -> Records<'_> {
+    pub(crate) fn records(&self) -> Records<'_> {
         Records(&self.records)
     }
 
     /// Returns the value, block or order that a message carries.
-    pub fn value_in(&self, message: Message<'_>) -> Option<Name> {
+    pub(crate) fn value_in(&self, message: Message<'_>) -> Option<Name> {
         self.trace.session.carried(message.send_id())
     }
 
-    pub fn first_equivocation(&self) -> Option<Equivocation<'_>> {
+    pub(crate) fn first_equivocation(&self) -> Option<Equivocation<'_>> {
         self.equivocations().into_iter().next()
     }
 
-    pub fn first_conflicting_proposal(&self) -> Option<Equivocation<'_>> {
+    pub(crate) fn first_conflicting_proposal(&self) -> Option<Equivocation<'_>> {
         self.equivocations().into_iter().find(|equivocation| equivocation.is_proposal)
     }
 
     /// Lists the equivocations since the fault, oldest first.
-    pub fn equivocations(&self) -> Vec<Equivocation<'_>> {
+    pub(crate) fn equivocations(&self) -> Vec<Equivocation<'_>> {
         // Group the copies of each Byzantine broadcast, and keep the first copy for each receiver.
         let mut broadcasts: BTreeMap<_, Vec<Message<'_>>> = BTreeMap::new();
         for message in self.records().sent() {
@@ -107,16 +107,16 @@ impl Instance<'_> {
     }
 
     /// Lists the records after `start` in which a correct node commits.
-    pub fn commits_after(&self, start: &Record) -> impl Iterator<Item = &Record> {
+    pub(crate) fn commits_after(&self, start: &Record) -> impl Iterator<Item = &Record> {
         self.records().after(start).commits().filter(|commit| self.trace.is_at_correct_node(commit))
     }
 
-    pub fn first_quorum_after(&self, start: &Record) -> Option<KeyEvent> {
+    pub(crate) fn first_quorum_after(&self, start: &Record) -> Option<KeyEvent> {
         self.commits_after(start).find_map(|commit| self.quorum_behind(commit))
     }
 
     /// Returns an event that names the matching votes on which a commit rests.
-    pub fn quorum_behind(&self, commit: &Record) -> Option<KeyEvent> {
+    pub(crate) fn quorum_behind(&self, commit: &Record) -> Option<KeyEvent> {
         let node = commit.who?;
         let quorum_size = self.trace.quorum_size()?;
         let votes = self.second_phase_votes(commit)?;
@@ -154,7 +154,7 @@ impl Instance<'_> {
     }
 
     /// Returns an event for the first correct node that can prove an equivocation in this instance.
-    pub fn proof_after(&self, start: &Record) -> Option<KeyEvent> {
+    pub(crate) fn proof_after(&self, start: &Record) -> Option<KeyEvent> {
         let Topic::Instance(_, number) = self.topic else { return None };
         let mut first_accusation = None;
         let mut culprits = Vec::new();
@@ -175,7 +175,7 @@ impl Instance<'_> {
     }
 
     /// Returns an event that counts a lieutenant's orders, if it obeys their simple majority.
-    pub fn majority_behind(&self, commit: &Record) -> Option<KeyEvent> {
+    pub(crate) fn majority_behind(&self, commit: &Record) -> Option<KeyEvent> {
         let EventKind::Noted(ProtocolEvent::Decided { entry, .. }) = commit.what else {
             return None;
         };

@@ -35,7 +35,7 @@ pub(super) fn lost_quorum(trace: &Trace<'_>) -> Option<Vec<KeyEvent>> {
 
 impl QuorumLoss {
     /// Returns `None` unless it is this fault that takes the quorum away.
-    pub fn find(trace: &Trace<'_>) -> Option<QuorumLoss> {
+    pub(crate) fn find(trace: &Trace<'_>) -> Option<QuorumLoss> {
         // Skip a protocol that needs every voter, and so has no quorum to speak of.
         let needed = trace.cluster.voting.as_ref().filter(|voting| voting.spare() > 0)?.needed;
         let side = largest_side(trace, trace.fault.onset)?;

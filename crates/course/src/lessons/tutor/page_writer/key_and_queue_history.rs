@@ -45,7 +45,7 @@ struct Row<'a> {
 impl PageWriter<'_> {
     /// Appends the requested live data to the page: a key's recent writes, or a node's queue
     /// length.
-    pub fn write_live_data(&mut self, requested: &[LiveData]) {
+    pub(crate) fn write_live_data(&mut self, requested: &[LiveData]) {
         for data in requested {
             match data {
                 LiveData::Values { key, since } => {

@@ -30,14 +30,14 @@ const GOAL_MISSED: &str = "That does not meet the goal. Press r to try something
 const PLAYING_OUT: &str = "Watch what that does.";
 
 /// A finished page.
-pub struct BuiltPage {
+pub(crate) struct BuiltPage {
     pub page: Page,
     /// The placeholders and events that the page refers to, but the run lacks.
     pub missing: Vec<String>,
 }
 
 /// A page under construction, with the placeholders that could not be filled.
-pub struct PageWriter<'a> {
+pub(crate) struct PageWriter<'a> {
     pub tutor: &'a Tutor,
     pub session: &'a Session,
     /// Display names of the scenario's nodes and services.
@@ -53,7 +53,7 @@ impl Tutor {
     }
 
     /// Returns the current page, and the placeholders and events that are missing from this run.
-    pub fn build_page(&self, session: &Session) -> BuiltPage {
+    pub(crate) fn build_page(&self, session: &Session) -> BuiltPage {
         let mut writer = self.writer(session);
         if self.is_free_play() {
             writer.paragraph(
@@ -125,7 +125,7 @@ impl Tutor {
 impl PageWriter<'_> {
     /// Fills a text's placeholders, and replaces node addresses with their display names. `seen` is
     /// the event for placeholders such as `{seen.time}`.
-    pub fn fill_placeholders(&mut self, text: &str, seen: Option<&Match>) -> String {
+    pub(crate) fn fill_placeholders(&mut self, text: &str, seen: Option<&Match>) -> String {
         let exercise = &self.tutor.exercise;
         let filling = PlaceholderValues {
             named_events: &self.tutor.named_events,
@@ -138,7 +138,7 @@ impl PageWriter<'_> {
         self.names.substitute_names(&text)
     }
 
-    pub fn paragraph(&mut self, text: &str) {
+    pub(crate) fn paragraph(&mut self, text: &str) {
         let text = self.fill_placeholders(text, None);
         self.blocks.push(Block::Text(text));
     }
@@ -238,7 +238,7 @@ impl PageWriter<'_> {
     }
 
     /// Writes those of a task's hints that the learner has asked for.
-    pub fn write_hints(&mut self, hints: &[String]) {
+    pub(crate) fn write_hints(&mut self, hints: &[String]) {
         for (index, hint) in hints.iter().take(self.tutor.hints_shown).enumerate() {
             let text = self.fill_placeholders(hint, None);
             self.blocks.push(Block::Hint { number: index + 1, of: hints.len(), text });

@@ -173,7 +173,7 @@ impl PageWriter<'_> {
     }
 
     /// Writes the options "fault", "error" and "failure".
-    pub fn write_tag_options(&mut self) {
+    pub(crate) fn write_tag_options(&mut self) {
         let options = Tag::ALL.iter().map(|tag| tag.name().to_owned()).collect();
         self.blocks.push(Block::Options(options));
     }

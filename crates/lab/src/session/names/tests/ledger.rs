@@ -51,7 +51,7 @@ fn agree<K: Ord + std::fmt::Debug, V: PartialEq + std::fmt::Debug>(
 }
 
 impl Ledger {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.things.len()
     }
 
@@ -153,7 +153,7 @@ impl Ledger {
     }
 
     /// Reads the new messages, and the table and cards of this frame.
-    pub fn read(&mut self, session: &Session, run: &str) {
+    pub(crate) fn read(&mut self, session: &Session, run: &str) {
         run.clone_into(&mut self.run);
         for id in (self.next..session.next_record().0).map(EventId) {
             if let Some(EventKind::Sent { detail, .. }) = session.record(id).map(|it| &it.what) {
@@ -170,7 +170,7 @@ impl Ledger {
     }
 
     /// Checks that the messages so far have kept their names.
-    pub fn read_again(&self, session: &Session) {
+    pub(crate) fn read_again(&self, session: &Session) {
         for (id, name) in self.carried.iter().filter(|it| it.0 < session.next_record()) {
             assert_eq!(session.carried_name(*id), *name, "{}", self.run);
         }

@@ -31,21 +31,21 @@ pub(super) struct FaultyNodes {
 }
 
 impl FaultyNodes {
-    pub fn contains(&self, node: Address) -> bool {
+    pub(crate) fn contains(&self, node: Address) -> bool {
         self.faulty.contains(&node)
     }
 
     /// Counts the nodes whose stored votes cannot serve as evidence.
-    pub fn count_without_votes(&self) -> usize {
+    pub(crate) fn count_without_votes(&self) -> usize {
         self.faulty.intersection(&self.byzantine_or_lost_writes).count()
     }
 
     /// Returns the last restart of a node whose stored votes could have served as evidence.
-    pub const fn last_witness_restart(&self) -> Option<EventId> {
+    pub(crate) const fn last_witness_restart(&self) -> Option<EventId> {
         self.last_witness_restart
     }
 
-    pub fn observe(&mut self, record: &Record) {
+    pub(crate) fn observe(&mut self, record: &Record) {
         self.check_recovery(record);
         self.track_faults(record);
         if let Some(node) = record.who {

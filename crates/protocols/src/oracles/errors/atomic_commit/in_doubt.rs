@@ -58,7 +58,7 @@ pub static AC5: Kind = Kind {
     make: |bounds, _| Box::new(InDoubtOracle::new(&AC5, bounds.progress_within)),
 };
 
-pub static AC5_PROPERTY: Property = Property {
+pub(crate) static AC5_PROPERTY: Property = Property {
     kind: &AC5,
     guarantee: "termination (AC5)",
     violation: "undecided transaction",
@@ -78,7 +78,7 @@ pub static NON_BLOCKING: Kind = Kind {
     make: |bounds, _| Box::new(InDoubtOracle::new(&NON_BLOCKING, bounds.progress_within)),
 };
 
-pub static NON_BLOCKING_PROPERTY: Property = Property {
+pub(crate) static NON_BLOCKING_PROPERTY: Property = Property {
     kind: &NON_BLOCKING,
     guarantee: "non-blocking",
     violation: "blocked transaction",

@@ -45,7 +45,7 @@ pub static AC2: Kind = Kind {
     make: |_, _| Box::new(NoReversal::default()),
 };
 
-pub static AC2_PROPERTY: Property = Property {
+pub(crate) static AC2_PROPERTY: Property = Property {
     kind: &AC2,
     guarantee: "irreversibility (AC2)",
     violation: "reversed decision",

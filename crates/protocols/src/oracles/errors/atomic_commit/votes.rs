@@ -36,7 +36,7 @@ pub static AC3: Kind = Kind {
 };
 
 /// Display names. The headline is the UI's status text; its number is a priority, lowest first.
-pub static AC3_PROPERTY: Property = Property {
+pub(crate) static AC3_PROPERTY: Property = Property {
     kind: &AC3,
     guarantee: "unanimity (AC3)",
     violation: "commit without all votes",
@@ -59,7 +59,7 @@ pub static AC4: Kind = Kind {
     make: |_, nodes| Box::new(Votes::for_kind(&AC4, nodes)),
 };
 
-pub static AC4_PROPERTY: Property = Property {
+pub(crate) static AC4_PROPERTY: Property = Property {
     kind: &AC4,
     guarantee: "non-triviality (AC4)",
     violation: "needless abort",

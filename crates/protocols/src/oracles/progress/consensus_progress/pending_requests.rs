@@ -32,7 +32,7 @@ pub(super) struct PendingRequests {
 }
 
 impl PendingRequests {
-    pub fn record_request(&mut self, record: &Record) {
+    pub(crate) fn record_request(&mut self, record: &Record) {
         if self.is_abandoned(record.at) {
             let last_success_at = self.last_success_at;
             *self = PendingRequests { last_success_at, ..PendingRequests::default() };
@@ -43,7 +43,7 @@ impl PendingRequests {
         self.open_since.get_or_insert(record.at);
     }
 
-    pub fn record_failure(&mut self, now: Instant) {
+    pub(crate) fn record_failure(&mut self, now: Instant) {
         self.open_count = self.open_count.saturating_sub(1);
         if self.open_count == 0 {
             self.idle_since = Some(now);
@@ -54,7 +54,7 @@ impl PendingRequests {
     }
 
     /// Ends the wait. If other requests are still open, a new one starts.
-    pub fn record_success(&mut self, record: &Record) {
+    pub(crate) fn record_success(&mut self, record: &Record) {
         self.open_count = self.open_count.saturating_sub(1);
         let has_open_requests = self.open_count > 0;
         self.wait_start = has_open_requests.then_some(TimedEvent::of(record));
@@ -69,22 +69,22 @@ impl PendingRequests {
         self.idle_since.is_some_and(|since| now.since(since) >= RECENT)
     }
 
-    pub fn has_succeeded_within(&self, now: Instant, bound: Span) -> bool {
+    pub(crate) fn has_succeeded_within(&self, now: Instant, bound: Span) -> bool {
         self.last_success_at.is_some_and(|at| now.since(at) < bound)
     }
 
-    pub fn has_been_open_for(&self, now: Instant, bound: Span) -> bool {
+    pub(crate) fn has_been_open_for(&self, now: Instant, bound: Span) -> bool {
         self.open_since.is_some_and(|since| now.since(since) >= bound)
     }
 
     /// Returns whether the wait has lasted for `bound`, even if no request is open at this moment.
-    pub fn is_wait_overdue(&self, now: Instant, bound: Span) -> bool {
+    pub(crate) fn is_wait_overdue(&self, now: Instant, bound: Span) -> bool {
         !self.is_abandoned(now) && self.wait_start.is_some_and(|start| now.since(start.at) >= bound)
     }
 
     /// Returns the start of the wait if it has lasted for `bound`, and a request is open or has
     /// just failed.
-    pub fn stall_start(&self, now: Instant, bound: Span) -> Option<TimedEvent> {
+    pub(crate) fn stall_start(&self, now: Instant, bound: Span) -> Option<TimedEvent> {
         let start = self.wait_start?;
         let is_waiting = self.open_count > 0 || self.idle_since == Some(now);
         (is_waiting && now.since(start.at) >= bound).then_some(start)

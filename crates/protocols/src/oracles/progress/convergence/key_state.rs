@@ -35,7 +35,7 @@ struct Unreplicated {
 }
 
 impl KeyState {
-    pub fn record_stored(
+    pub(crate) fn record_stored(
         &mut self,
         record: &Record,
         replica: Address,
@@ -66,7 +66,7 @@ impl KeyState {
 
     /// Forgets the unacknowledged versions that only crashed replicas have. Returns whether there
     /// were any. A replica reports its versions again if it restarts.
-    pub fn forget_unacknowledged(&mut self, record: &Record, truth: &GroundTruth) -> bool {
+    pub(crate) fn forget_unacknowledged(&mut self, record: &Record, truth: &GroundTruth) -> bool {
         let alive = self.stored_versions.iter().filter(|(replica, _)| is_alive(truth, **replica));
         let newest_alive = alive.map(|(_, version)| *version).max();
         let newest_required = newest_alive.max(self.acknowledged);
@@ -87,7 +87,7 @@ impl KeyState {
         true
     }
 
-    pub fn forget_replica(&mut self, record: &Record, replica: Address) {
+    pub(crate) fn forget_replica(&mut self, record: &Record, replica: Address) {
         let newest_before = self.newest_stored();
         self.stored_versions.remove(&replica);
 
@@ -112,12 +112,12 @@ impl KeyState {
         self.unreplicated.iter().all(|entry| entry.version < version)
     }
 
-    pub fn newest_stored(&self) -> Option<Version> {
+    pub(crate) fn newest_stored(&self) -> Option<Version> {
         self.stored_versions.values().max().copied()
     }
 
     /// Returns when the oldest version that `replica` lacks was first stored.
-    pub fn oldest_missing(&self, replica: Address) -> Option<TimedEvent> {
+    pub(crate) fn oldest_missing(&self, replica: Address) -> Option<TimedEvent> {
         let stored = self.stored_versions.get(&replica).copied();
         let missing = self.unreplicated.iter().find(|entry| stored < Some(entry.version))?;
         Some(missing.first_stored)

@@ -20,14 +20,14 @@ pub(super) struct Blocking {
 
 impl Blocking {
     /// Returns whether something can block updates, or could within the last `bound`.
-    pub fn is_possible(&self, running_count: u32, bound: Span, now: Instant) -> bool {
+    pub(crate) fn is_possible(&self, running_count: u32, bound: Span, now: Instant) -> bool {
         self.was_gossip_off
             || !self.faults.is_empty()
             || self.can_links_isolate(running_count)
             || self.unblocked_at.is_some_and(|at| now.since(at) < bound)
     }
 
-    pub fn observe(&mut self, record: &Record, truth: &GroundTruth, running_count: u32) {
+    pub(crate) fn observe(&mut self, record: &Record, truth: &GroundTruth, running_count: u32) {
         self.was_gossip_off |= truth.facts.starts_without_gossip;
         match &record.what {
             EventKind::PrimitiveApplied { fault, primitive } => self.on_applied(*fault, primitive),

@@ -59,7 +59,7 @@ pub(super) struct KeyState {
 
 // Updates.
 impl Deliveries {
-    pub fn new(nodes: u16, bound: Span) -> Deliveries {
+    pub(crate) fn new(nodes: u16, bound: Span) -> Deliveries {
         Deliveries {
             bound,
             running: vec![true; usize::from(nodes)],
@@ -69,7 +69,7 @@ impl Deliveries {
         }
     }
 
-    pub fn record_stored(&mut self, record: &Record, node: Address, update: &StoredVersion) {
+    pub(crate) fn record_stored(&mut self, record: &Record, node: Address, update: &StoredVersion) {
         let Some(&is_running) = self.running.get(node.index()) else { return };
         let key = update.key;
         let stored = Stored::new(update, record);
@@ -89,7 +89,7 @@ impl Deliveries {
         }
     }
 
-    pub fn record_acknowledged(&mut self, key: u64, write: Stored, now: Instant) {
+    pub(crate) fn record_acknowledged(&mut self, key: u64, write: Stored, now: Instant) {
         let Some(key_state) = self.keys.get_mut(&key) else { return };
         if write.version > key_state.acknowledged.version {
             key_state.acknowledged = write;
@@ -100,7 +100,12 @@ impl Deliveries {
         }
     }
 
-    pub fn record_process_state(&mut self, node: Address, state: ProcessState, now: Instant) {
+    pub(crate) fn record_process_state(
+        &mut self,
+        node: Address,
+        state: ProcessState,
+        now: Instant,
+    ) {
         let Some(&was_running) = self.running.get(node.index()) else { return };
         let is_running = state == ProcessState::Up;
         self.running[node.index()] = is_running;
@@ -124,7 +129,7 @@ impl Deliveries {
     }
 
     /// Stops tracking the keys whose overdue deliveries would change nothing.
-    pub fn forget_deleted_keys(&mut self, now: Instant) {
+    pub(crate) fn forget_deleted_keys(&mut self, now: Instant) {
         loop {
             let Some((&oldest, _)) = self.overdue(now).next() else { return };
             if !self.is_deleted_everywhere(oldest.key) {
@@ -213,44 +218,48 @@ impl Deliveries {
 
 // Queries.
 impl Deliveries {
-    pub fn is_running(&self, node: Address) -> bool {
+    pub(crate) fn is_running(&self, node: Address) -> bool {
         self.running.get(node.index()) == Some(&true)
     }
 
-    pub const fn running_count(&self) -> u32 {
+    pub(crate) const fn running_count(&self) -> u32 {
         self.running_count
     }
 
-    pub fn running_nodes(&self) -> impl Iterator<Item = Address> {
+    pub(crate) fn running_nodes(&self) -> impl Iterator<Item = Address> {
         let nodes = (1..).map(Address::Node).zip(&self.running);
         nodes.filter(|(_, is_running)| **is_running).map(|(node, _)| node)
     }
 
-    pub fn key_state(&self, key: u64) -> Option<&KeyState> {
+    pub(crate) fn key_state(&self, key: u64) -> Option<&KeyState> {
         self.keys.get(&key)
     }
 
     /// Lists the keys whose replicas differ.
-    pub fn divergences(&self) -> impl Iterator<Item = Divergence> {
+    pub(crate) fn divergences(&self) -> impl Iterator<Item = Divergence> {
         self.keys.iter().filter_map(|(&key, key_state)| {
             Some(Divergence { since: key_state.lagging_since?, key })
         })
     }
 
     /// Lists the running nodes that have neither this version of a tracked key nor a newer one.
-    pub fn nodes_lacking(&self, key: u64, version: Version) -> Vec<Address> {
+    pub(crate) fn nodes_lacking(&self, key: u64, version: Version) -> Vec<Address> {
         let replicas = self.keys[&key].on_running_nodes(&self.running);
         replicas.filter(|(_, stored)| stored.version < version).map(|(node, _)| node).collect()
     }
 
     /// Returns the oldest overdue delivery that would change something.
-    pub fn oldest_overdue(&self, now: Instant) -> Option<(&DeliveryId, &Delivery)> {
+    pub(crate) fn oldest_overdue(&self, now: Instant) -> Option<(&DeliveryId, &Delivery)> {
         self.overdue(now).find(|(id, _)| !self.is_deleted_everywhere(id.key))
     }
 
     /// Returns whether a healthy node lacks an update that another has had for the whole bound. A
     /// node is healthy if it is running and no fault affects it.
-    pub fn is_overdue_between_healthy_nodes(&self, truth: &GroundTruth, now: Instant) -> bool {
+    pub(crate) fn is_overdue_between_healthy_nodes(
+        &self,
+        truth: &GroundTruth,
+        now: Instant,
+    ) -> bool {
         let healthy: Vec<Address> =
             self.running_nodes().filter(|node| !truth.is_faulty(*node)).collect();
         for (id, _) in self.overdue(now) {
@@ -271,7 +280,7 @@ impl Deliveries {
 
     /// Lists the running nodes that lack an update which at least half of the nodes have, and those
     /// whose own update no other node has. Other updates may simply be on their way.
-    pub fn waiters(&self) -> Vec<Waiter> {
+    pub(crate) fn waiters(&self) -> Vec<Waiter> {
         let mut waiters = Vec::new();
         for (&DeliveryId { key, version, .. }, delivery) in &self.pending {
             if self.is_deleted_everywhere(key) {

@@ -43,19 +43,19 @@ pub(super) struct Baselines {
 
 impl Baselines {
     /// Returns the baseline for the current conditions, if an earlier period had them.
-    pub fn current(&self) -> Option<Baseline> {
+    pub(crate) fn current(&self) -> Option<Baseline> {
         self.by_conditions.get(&self.conditions).copied()
     }
 
     /// Adds a client's report to the current period.
-    pub fn count(&mut self, report: &ClientReport, truth: &GroundTruth, now: Instant) {
+    pub(crate) fn count(&mut self, report: &ClientReport, truth: &GroundTruth, now: Instant) {
         self.current_period.first_request_at.get_or_insert(now);
         self.current_period.traffic.count(report, truth);
     }
 
     /// Updates the conditions from a record about a fault or a process state. Returns whether they
     /// changed, in which case a new period has started.
-    pub fn update_conditions(&mut self, record: &Record, truth: &GroundTruth) -> bool {
+    pub(crate) fn update_conditions(&mut self, record: &Record, truth: &GroundTruth) -> bool {
         let mut conditions = self.conditions.clone();
         match &record.what {
             EventKind::Injected(fault) => {

@@ -27,7 +27,7 @@ pub(super) struct Instances {
 
 impl Instances {
     /// Handles an event that `node` reported. Returns whether the event ends a normal start.
-    pub fn observe(&mut self, node: Address, event: &ProtocolEvent) -> bool {
+    pub(crate) fn observe(&mut self, node: Address, event: &ProtocolEvent) -> bool {
         match event {
             ProtocolEvent::Instance(InstanceEvent::Starting) => {
                 self.starting.entry(node).or_insert(Start::Normal);
@@ -53,20 +53,20 @@ impl Instances {
         false
     }
 
-    pub fn clear_full_queue(&mut self, node: Address) {
+    pub(crate) fn clear_full_queue(&mut self, node: Address) {
         self.full_queues.retain(|other| *other != node);
     }
 
     /// Returns the node whose queue has been full the longest, if any.
-    pub fn first_full_queue(&self) -> Option<Address> {
+    pub(crate) fn first_full_queue(&self) -> Option<Address> {
         self.full_queues.first().copied()
     }
 
-    pub fn is_any_starting_normally(&self) -> bool {
+    pub(crate) fn is_any_starting_normally(&self) -> bool {
         self.starting.values().any(|start| *start == Start::Normal)
     }
 
-    pub fn is_any_impaired(&self) -> bool {
+    pub(crate) fn is_any_impaired(&self) -> bool {
         !self.impairments.is_empty()
     }
 }

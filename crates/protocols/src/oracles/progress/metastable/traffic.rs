@@ -29,7 +29,7 @@ pub(super) struct Traffic {
 
 impl Traffic {
     /// Counts a request, a retry or a successful response. The caller counts requests that end.
-    pub fn count(&mut self, report: &ClientReport, truth: &GroundTruth) {
+    pub(crate) fn count(&mut self, report: &ClientReport, truth: &GroundTruth) {
         match report {
             ClientReport::Called { .. } => {
                 self.requests += 1;
@@ -44,7 +44,7 @@ impl Traffic {
     }
 
     /// Returns whether clients retry often enough to sustain an overload.
-    pub const fn has_many_retries(&self) -> bool {
+    pub(crate) const fn has_many_retries(&self) -> bool {
         self.attempts * 100 >= self.requests * ATTEMPTS_PERCENT_MIN
     }
 
@@ -67,7 +67,7 @@ pub(super) struct SlidingWindow {
 
 impl SlidingWindow {
     /// Moves the window forward to `now`. Returns whether a new bucket has started.
-    pub fn advance(&mut self, now: Instant) -> bool {
+    pub(crate) fn advance(&mut self, now: Instant) -> bool {
         let current = now.0 / BUCKET_LENGTH.0;
         if current <= self.newest {
             return false;
@@ -80,12 +80,12 @@ impl SlidingWindow {
         true
     }
 
-    pub fn newest_mut(&mut self) -> &mut Traffic {
+    pub(crate) fn newest_mut(&mut self) -> &mut Traffic {
         &mut self.buckets[ring_index(self.newest)]
     }
 
     /// Returns the traffic in the window. Excludes the newest bucket, which is still filling.
-    pub fn total(&self) -> Traffic {
+    pub(crate) fn total(&self) -> Traffic {
         let mut total = Traffic::default();
         for (index, bucket) in self.buckets.iter().enumerate() {
             if index != ring_index(self.newest) {
@@ -108,11 +108,11 @@ pub(super) struct Baseline {
 }
 
 impl Baseline {
-    pub fn requests_per_window(&self) -> u64 {
+    pub(crate) fn requests_per_window(&self) -> u64 {
         self.scale_to_window(self.traffic.requests)
     }
 
-    pub fn responses_per_window(&self) -> u64 {
+    pub(crate) fn responses_per_window(&self) -> u64 {
         self.scale_to_window(self.traffic.responses)
     }
 

@@ -20,7 +20,7 @@ use crate::protocols::mesh::{Answer, CommandSpec, Kind, Mesh, Message, Timer};
 
 impl Step<'_> {
     /// Sends this service's admin command to the target instances, if its dependencies approved it.
-    pub fn on_approval_result(&mut self, is_approved: bool) {
+    pub(crate) fn on_approval_result(&mut self, is_approved: bool) {
         let Some(command) = &self.service.spec.command else { return };
         if !is_approved {
             return self.out.note(ProtocolEvent::Other(COMMAND_ABORTED, [0; 2]));
@@ -40,7 +40,7 @@ impl Step<'_> {
     }
 
     /// Returns the message that asks a dependency to approve this service's admin command.
-    pub fn approval_request(&self, call: u32, command: &CommandSpec) -> Message {
+    pub(crate) fn approval_request(&self, call: u32, command: &CommandSpec) -> Message {
         let services = &self.graph.services;
         let target = services.iter().position(|service| service.name == command.target);
         let instances = self.command_targets(command).len() as u16;
@@ -49,7 +49,13 @@ impl Step<'_> {
     }
 
     /// Handles a request for approval to stop this many instances of the service at index `target`.
-    pub fn on_approval_request(&mut self, from: Address, call: u32, target: u16, instances: u16) {
+    pub(crate) fn on_approval_request(
+        &mut self,
+        from: Address,
+        call: u32,
+        target: u16,
+        instances: u16,
+    ) {
         let target = &self.graph.services[usize::from(target)];
         let is_guarded = self.service.spec.guards.contains(&target.name);
         let is_harmful = is_guarded && instances >= target.min_instances;
@@ -71,7 +77,7 @@ impl Step<'_> {
     /// its work and stops. If the command has `disconnects` set, only its network links go down.
     ///
     /// The command is undone after `rollback_after`, unless that is zero.
-    pub fn on_stop_command(&mut self, tool: Address, rollback_after: Span) {
+    pub(crate) fn on_stop_command(&mut self, tool: Address, rollback_after: Span) {
         let command = self.graph.service_of(tool).and_then(|tool| tool.spec.command.as_ref());
         if command.is_some_and(|command| command.disconnects) {
             if self.state.disconnected {
@@ -97,7 +103,7 @@ impl Step<'_> {
 
     /// Undoes an admin command that stopped or disconnected this instance, and runs the health
     /// check immediately.
-    pub fn undo_stop_command(&mut self) {
+    pub(crate) fn undo_stop_command(&mut self) {
         let was_stopped = mem::take(&mut self.state.stopped);
         let was_disconnected = mem::take(&mut self.state.disconnected);
         if was_stopped {
@@ -121,7 +127,7 @@ impl Step<'_> {
     /// Returns whether this instance ignores `event` because it is stopped. It still handles admin
     /// commands and its dependencies' health reports (`Well`). It also handles all timers, because
     /// a periodic one would otherwise never be armed again.
-    pub fn ignores(&self, event: &Event<Mesh>) -> bool {
+    pub(crate) fn ignores(&self, event: &Event<Mesh>) -> bool {
         let is_handled_while_stopped = matches!(
             event,
             Event::Deliver {

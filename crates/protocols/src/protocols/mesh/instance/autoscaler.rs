@@ -26,7 +26,7 @@ const METRICS_WAIT: Span = Span::millis(500);
 const TOLERANCE_PERCENT: u64 = 10;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Autoscaler {
+pub(crate) struct Autoscaler {
     /// Total busy time of this instance's workers in the current scaling interval, counted up to
     /// the time `metered_until`.
     busy_time: Span,

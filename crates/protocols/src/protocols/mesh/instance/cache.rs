@@ -20,7 +20,7 @@ const REVALIDATIONS_PER_TTL: u64 = 3;
 
 /// The state of an instance's cache.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct CacheState {
+pub(crate) struct CacheState {
     /// Number of cached entries.
     pub entry_count: u32,
     /// Time of the last successful response from the dependencies.

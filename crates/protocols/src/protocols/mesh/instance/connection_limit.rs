@@ -22,7 +22,7 @@ const RECOVERED_TENTHS: u32 = 9;
 
 /// The inbound connections that are open at an instance, in use or idle.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Connections {
+pub(crate) struct Connections {
     pub in_use: u32,
     /// The times at which each caller will close its idle connections, earliest first.
     idle: SmallMap<Address, VecDeque<Instant>>,
@@ -32,11 +32,11 @@ pub struct Connections {
 }
 
 impl Connections {
-    pub fn idle_count(&self) -> u32 {
+    pub(crate) fn idle_count(&self) -> u32 {
         self.idle.values().map(|idle| idle.len() as u32).sum()
     }
 
-    pub fn close_all(&mut self) {
+    pub(crate) fn close_all(&mut self) {
         self.in_use = 0;
         self.idle.clear();
     }

@@ -18,7 +18,7 @@ const BACKOFF_RESET: Span = Span::secs(600);
 
 /// The state of an instance's liveness probe.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Liveness {
+pub(crate) struct Liveness {
     /// The ID of the probe in progress.
     pub probe: Option<u32>,
     /// Number of consecutive failed probes.

@@ -53,7 +53,7 @@ struct Delivery {
 
 /// The unacknowledged messages of a queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Backlog {
+pub(crate) struct Backlog {
     last_id: u64,
     waiting: VecDeque<QueuedMessage>,
     in_flight: BTreeMap<u64, Delivery>,
@@ -65,7 +65,7 @@ pub struct Backlog {
 }
 
 impl Backlog {
-    pub fn len(&self) -> u32 {
+    pub(crate) fn len(&self) -> u32 {
         (self.waiting.len() + self.in_flight.len()) as u32
     }
 }

@@ -60,7 +60,7 @@ impl<'a> Step<'a> {
     /// Arms an instance's initial timers. At the start of the run, the instance is ready at once
     /// and has a full cache. After a restart, it goes through its start-up delay and has an empty
     /// cache.
-    pub fn boot(&mut self, disk: Option<&DiskContents>) {
+    pub(crate) fn boot(&mut self, disk: Option<&DiskContents>) {
         // The incarnation grows with each crash, so each process gets its own range of IDs.
         self.state.last_id = self.out.incarnation() % PROCESSES_MAX * IDS_PER_PROCESS;
 
@@ -99,7 +99,7 @@ impl<'a> Step<'a> {
     }
 
     #[expect(clippy::needless_pass_by_value, reason = "the step consumes its event")]
-    pub fn handle(&mut self, event: Event<Mesh>) {
+    pub(crate) fn handle(&mut self, event: Event<Mesh>) {
         if self.ignores(&event) {
             return;
         }
@@ -218,7 +218,7 @@ impl<'a> Step<'a> {
         }
     }
 
-    pub fn arm(&mut self, timer: Timer, after: Span) {
+    pub(crate) fn arm(&mut self, timer: Timer, after: Span) {
         self.out.arm(timer, after..=after);
     }
 
@@ -227,12 +227,12 @@ impl<'a> Step<'a> {
     }
 
     /// Records in the trace that an abnormal condition, such as a cold cache, has begun.
-    pub fn report_impaired(&mut self, condition: &'static str) {
+    pub(crate) fn report_impaired(&mut self, condition: &'static str) {
         self.out.note(ProtocolEvent::Impaired { by: condition });
     }
 
     /// Records in the trace that an abnormal condition has ended.
-    pub fn report_recovered(&mut self, condition: &'static str) {
+    pub(crate) fn report_recovered(&mut self, condition: &'static str) {
         self.out.note(ProtocolEvent::Recovered { by: condition });
     }
 }

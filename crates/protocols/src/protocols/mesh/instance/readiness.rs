@@ -24,7 +24,7 @@ const INITIAL_ADMISSION_DIVISOR: u64 = 30;
 
 /// An instance's readiness state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Readiness {
+pub(crate) struct Readiness {
     /// Whether the instance advertises itself as healthy.
     pub is_healthy: bool,
     /// Number of consecutive failed health checks.
@@ -47,7 +47,7 @@ pub struct Readiness {
 
 impl Readiness {
     /// The initial, healthy state.
-    pub const HEALTHY: Readiness = Readiness {
+    pub(crate) const HEALTHY: Readiness = Readiness {
         is_healthy: true,
         failed_checks: 0,
         changes_at: None,
@@ -89,7 +89,7 @@ enum CheckResult {
 impl Step<'_> {
     /// Handles a health check result by updating the health that the instance advertises, either at
     /// once or after the configured delay.
-    pub fn on_readiness_result(&mut self, has_passed: bool) {
+    pub(crate) fn on_readiness_result(&mut self, has_passed: bool) {
         let check = self.service.spec.effective_check();
         let result = self.state.readiness.count_check(has_passed, check.failure_threshold);
         let is_healthy = self.state.readiness.is_healthy;
@@ -189,7 +189,7 @@ impl Step<'_> {
 
     /// Records whether a user request was served, and starts a ramp-up on the first success after
     /// an outage.
-    pub fn record_user_result(&mut self, origin: WorkOrigin, is_served: bool) {
+    pub(crate) fn record_user_result(&mut self, origin: WorkOrigin, is_served: bool) {
         if self.service.spec.slow_start == Span::ZERO || self.user_call(origin).is_none() {
             return;
         }
@@ -234,7 +234,7 @@ impl Step<'_> {
     /// Returns whether to admit a request. After an outage, the admitted fraction of user requests
     /// grows gradually. The choice uses a hash of the request ID, so a retry is treated like the
     /// original request.
-    pub fn admit_during_ramp_up(&mut self, origin: WorkOrigin) -> bool {
+    pub(crate) fn admit_during_ramp_up(&mut self, origin: WorkOrigin) -> bool {
         let Some(call) = self.user_call(origin) else { return true };
         let Span(length) = self.ramp_length();
         // An instance that is cooling down tries one request at a time. Otherwise a lucky request

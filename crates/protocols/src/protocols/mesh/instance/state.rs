@@ -53,7 +53,7 @@ pub enum WorkOrigin {
 impl WorkOrigin {
     /// Returns whether the work is for a caller or a queued message, as opposed to an internal
     /// task. Only such work retries its calls and uses fallbacks.
-    pub const fn is_request(self) -> bool {
+    pub(crate) const fn is_request(self) -> bool {
         matches!(
             self,
             WorkOrigin::Instance(..)
@@ -64,20 +64,20 @@ impl WorkOrigin {
     }
 
     /// Returns whether an instance, a user or a monitor waits for the response.
-    pub const fn has_caller(self) -> bool {
+    pub(crate) const fn has_caller(self) -> bool {
         matches!(
             self,
             WorkOrigin::Instance(..) | WorkOrigin::IncomingProbe(..) | WorkOrigin::User(..)
         )
     }
 
-    pub const fn needs_worker(self) -> bool {
+    pub(crate) const fn needs_worker(self) -> bool {
         self.has_caller() || matches!(self, WorkOrigin::QueuedProbe(..))
     }
 
     /// Returns the service instance that sent the request, or `None` for client requests and
     /// internal tasks.
-    pub const fn instance(self) -> Option<Address> {
+    pub(crate) const fn instance(self) -> Option<Address> {
         match self {
             WorkOrigin::Instance(caller, ..) | WorkOrigin::IncomingProbe(caller, _) => Some(caller),
             _ => None,
@@ -85,7 +85,7 @@ impl WorkOrigin {
     }
 
     /// Returns the request type (such as `checkout`). Internal tasks have the default type.
-    pub const fn kind(self) -> Kind {
+    pub(crate) const fn kind(self) -> Kind {
         match self {
             WorkOrigin::Instance(_, _, kind)
             | WorkOrigin::User(_, kind)
@@ -115,7 +115,7 @@ impl From<WorkOrigin> for Request {
 
 /// A request or internal task in progress.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Job {
+pub(crate) struct Job {
     pub request: Request,
     /// The position in the service's call order of the next dependency to call.
     pub next_step: usize,
@@ -134,7 +134,7 @@ pub struct Job {
 }
 
 impl Job {
-    pub fn new(request: Request) -> Job {
+    pub(crate) fn new(request: Request) -> Job {
         Job {
             request,
             next_step: 0,
@@ -154,7 +154,7 @@ impl Job {
 
     /// Gives up a connection to `dependency` that the current step holds. Returns whether it had
     /// one.
-    pub fn take_held_connection(&mut self, dependency: usize) -> bool {
+    pub(crate) fn take_held_connection(&mut self, dependency: usize) -> bool {
         let held_in_step = &self.held_connections[self.held_before_step..];
         let Some(index) = held_in_step.iter().position(|held| *held == dependency) else {
             return false;
@@ -173,7 +173,7 @@ pub(super) struct FailedCall {
 
 /// One attempt at a call to a dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Attempt {
+pub(crate) struct Attempt {
     /// ID of the request or internal task (`Job`) that made the call.
     pub job: u32,
     /// Index of the called dependency in the service's `depends_on` list.
@@ -197,7 +197,7 @@ pub struct Attempt {
 
 /// How far an attempt has got, and so what it must release when it ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Stage {
+pub(crate) enum Stage {
     /// It waits for its retry delay, or for a connection.
     Waiting,
     /// It cannot be sent, and is about to fail.
@@ -207,11 +207,11 @@ pub enum Stage {
 }
 
 impl Attempt {
-    pub const fn has_connection(self) -> bool {
+    pub(crate) const fn has_connection(self) -> bool {
         matches!(self.stage, Stage::Sent(_) | Stage::Rejected { has_connection: true })
     }
 
-    pub const fn sent_to(self) -> Option<Address> {
+    pub(crate) const fn sent_to(self) -> Option<Address> {
         match self.stage {
             Stage::Sent(permit) => Some(permit.node),
             Stage::Waiting | Stage::Rejected { .. } => None,
@@ -219,7 +219,7 @@ impl Attempt {
     }
 
     /// Returns the failure to report if this call attempt times out in its current state.
-    pub const fn timeout_reason(self) -> CallFailure {
+    pub(crate) const fn timeout_reason(self) -> CallFailure {
         match self.stage {
             // The attempt never got a connection.
             Stage::Waiting => CallFailure::PoolTimeout,
@@ -230,7 +230,7 @@ impl Attempt {
 
 /// An instance's client-side state for one dependency.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct DependencyState {
+pub(crate) struct DependencyState {
     /// The load balancer over the dependency's healthy instances.
     pub balancer: LoadBalancer,
     /// Number of connections in use.
@@ -247,7 +247,11 @@ pub struct DependencyState {
 impl DependencyState {
     /// Creates the state with all connections free. The caller's address `me` offsets the load
     /// balancer, so that callers start at different instances.
-    pub fn new(me: Address, callee: &ResolvedService, spec: &DependencySpec) -> DependencyState {
+    pub(crate) fn new(
+        me: Address,
+        callee: &ResolvedService,
+        spec: &DependencySpec,
+    ) -> DependencyState {
         DependencyState {
             balancer: callee.load_balancer().from(me.index() as u64),
             connections_in_use: 0,
@@ -274,44 +278,44 @@ pub enum Phase {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// This instance's address.
-    pub me: Address,
+    pub(crate) me: Address,
     /// The last ID assigned to a job or attempt.
-    pub last_id: u32,
+    pub(crate) last_id: u32,
     /// Number of busy workers.
-    pub busy: u32,
+    pub(crate) busy: u32,
     /// Requests waiting for a worker.
-    pub queue: VecDeque<Request>,
+    pub(crate) queue: VecDeque<Request>,
     /// Requests and internal tasks in progress, by ID.
-    pub jobs: BTreeMap<u32, Job>,
+    pub(crate) jobs: BTreeMap<u32, Job>,
     /// Attempts waiting for a connection or a response, by ID.
-    pub attempts: BTreeMap<u32, Attempt>,
+    pub(crate) attempts: BTreeMap<u32, Attempt>,
     /// Client-side state for each dependency, in the order of the service's `depends_on` list.
-    pub dependencies: Vec<DependencyState>,
+    pub(crate) dependencies: Vec<DependencyState>,
     /// Whether the instance has reported a full queue or an exhausted connection pool, and has not
     /// yet reported recovery.
-    pub is_overloaded: bool,
+    pub(crate) is_overloaded: bool,
     /// The ID of the health check in progress.
-    pub health_check_id: Option<u32>,
+    pub(crate) health_check_id: Option<u32>,
     /// The state of the instance's cache of dependency responses.
-    pub cache: CacheState,
+    pub(crate) cache: CacheState,
     /// The health that the instance advertises, and its traffic ramp-up after an outage.
-    pub readiness: Readiness,
+    pub(crate) readiness: Readiness,
     /// Whether an admin command has stopped this instance.
-    pub stopped: bool,
+    pub(crate) stopped: bool,
     /// Whether an admin command has taken this instance's network links down.
-    pub disconnected: bool,
+    pub(crate) disconnected: bool,
     /// The incident response state, if this is a team of operators.
-    pub operators: OperatorTeam,
-    pub phase: Phase,
-    pub liveness: Liveness,
-    pub connections: Connections,
-    pub backlog: Backlog,
-    pub autoscaler: Autoscaler,
-    pub recovery: Recovery,
+    pub(crate) operators: OperatorTeam,
+    pub(crate) phase: Phase,
+    pub(crate) liveness: Liveness,
+    pub(crate) connections: Connections,
+    pub(crate) backlog: Backlog,
+    pub(crate) autoscaler: Autoscaler,
+    pub(crate) recovery: Recovery,
 }
 
 impl State {
-    pub fn new(me: Address, service: &ResolvedService, graph: &ServiceGraph) -> State {
+    pub(crate) fn new(me: Address, service: &ResolvedService, graph: &ServiceGraph) -> State {
         let dependencies = service.dependencies.iter().enumerate().map(|(dependency, &callee)| {
             DependencyState::new(me, &graph.services[callee], service.dependency_spec(dependency))
         });
@@ -339,28 +343,28 @@ impl State {
         }
     }
 
-    pub fn is_serving(&self) -> bool {
+    pub(crate) fn is_serving(&self) -> bool {
         self.phase == Phase::Running && !self.stopped && !self.recovery.is_in_crash_loop()
     }
 
     /// Returns whether a request comes from this instance's own health check. A service that
     /// depends on itself also sends itself ordinary requests, so the result is always `false` for
     /// such a service.
-    pub fn is_own_request(&self, origin: WorkOrigin, service: &ResolvedService) -> bool {
+    pub(crate) fn is_own_request(&self, origin: WorkOrigin, service: &ResolvedService) -> bool {
         origin.instance() == Some(self.me) && !service.callers.contains(&self.me)
     }
 
     /// Returns whether a request counts towards `max_connections`. The health check's request is
     /// exempt. Otherwise the callers' idle connections could fill the limit, fail every check, and
     /// so keep the instance out of rotation.
-    pub fn uses_connection(&self, origin: WorkOrigin, service: &ResolvedService) -> bool {
+    pub(crate) fn uses_connection(&self, origin: WorkOrigin, service: &ResolvedService) -> bool {
         service.spec.max_connections.is_some()
             && origin.has_caller()
             && !self.is_own_request(origin, service)
     }
 
     /// Returns the instance's number of workers, which operators may have changed.
-    pub fn workers(&self, service: &ResolvedService) -> u32 {
+    pub(crate) fn workers(&self, service: &ResolvedService) -> u32 {
         self.recovery.workers.unwrap_or(service.spec.workers)
     }
 

@@ -8,12 +8,12 @@ use crate::protocols::mesh::{ResolvedService, ServiceGraph};
 
 /// Returns the status summary. All protocols share `NodeStatus`, and a service puts its number of
 /// busy workers in the generic `length` field.
-pub fn node_status(state: &State) -> NodeStatus {
+pub(crate) fn node_status(state: &State) -> NodeStatus {
     NodeStatus { role: Role::Member, length: u64::from(state.busy), ..NodeStatus::default() }
 }
 
 /// Returns the use of the workers, the queue and each connection pool, as (used, capacity).
-pub fn utilisation(service: &ResolvedService, state: &State) -> Utilisation {
+pub(crate) fn utilisation(service: &ResolvedService, state: &State) -> Utilisation {
     let dependencies = 0..service.dependency_count();
     Utilisation {
         workers: (u64::from(state.busy), u64::from(state.workers(service))),
@@ -44,7 +44,11 @@ fn pool_utilisation(service: &ResolvedService, state: &State, dependency: usize)
 /// connections  10 of 10 to db (4 waiting)
 /// in rotation  1 of 1 db
 /// ```
-pub fn node_report(graph: &ServiceGraph, service: &ResolvedService, state: &State) -> Report {
+pub(crate) fn node_report(
+    graph: &ServiceGraph,
+    service: &ResolvedService,
+    state: &State,
+) -> Report {
     let spec = &service.spec;
     let mut rows = vec![
         ("service", service.name.clone()),

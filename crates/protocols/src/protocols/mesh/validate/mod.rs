@@ -76,7 +76,7 @@ impl MeshSpec {
     ///
     /// # Errors
     /// Fails if the graph is invalid or its total number of instances differs from `nodes`.
-    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         if let Err(InvalidGraph { message, expected, .. }) = self.fits() {
             return Err(InvalidSetting { field: "", message, expected });
         }
@@ -116,7 +116,7 @@ impl MeshSpec {
 
     /// Returns the names of the request types (such as `checkout`) that the traffic sources
     /// generate, in file order.
-    pub fn kinds(&self) -> Vec<&str> {
+    pub(crate) fn kinds(&self) -> Vec<&str> {
         let mut kinds: Vec<&str> = Vec::new();
         for (name, _) in self.services.iter().flat_map(|(_, service)| service.mix.iter()) {
             if !kinds.contains(&name) {

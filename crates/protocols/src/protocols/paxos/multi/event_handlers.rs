@@ -32,7 +32,7 @@ pub(super) struct Step<'a> {
 }
 
 impl<'a> Step<'a> {
-    pub fn new(
+    pub(crate) fn new(
         paxos: &'a MultiPaxos,
         state: &'a mut State,
         out: &'a mut Outbox<MultiPaxos>,
@@ -41,7 +41,7 @@ impl<'a> Step<'a> {
     }
 
     /// Dispatches one event to its handler, then writes any unsaved state changes to disk.
-    pub fn handle(mut self, event: Event<MultiPaxos>) {
+    pub(crate) fn handle(mut self, event: Event<MultiPaxos>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Election) => self.on_election_timeout(),
@@ -78,11 +78,11 @@ impl<'a> Step<'a> {
 
     // Helpers shared by all roles.
 
-    pub fn send(&mut self, to: u16, msg: Message) {
+    pub(crate) fn send(&mut self, to: u16, msg: Message) {
         self.out.send(Address::Node(to), msg);
     }
 
-    pub fn send_to_others(&mut self, msg: &Message) {
+    pub(crate) fn send_to_others(&mut self, msg: &Message) {
         let me = self.state.me;
         for node in (1..=self.paxos.nodes).filter(|node| *node != me) {
             self.send(node, msg.clone());
@@ -92,7 +92,7 @@ impl<'a> Step<'a> {
     /// Starts writing pending changes to disk. Messages sent afterwards are held until the write is
     /// durable (§2.5). Does nothing if `fsync_before_acknowledging` is off, in which case a crash
     /// may lose acknowledged state.
-    pub fn save_before_sending(&mut self) {
+    pub(crate) fn save_before_sending(&mut self) {
         if self.paxos.spec.fsync_before_acknowledging {
             self.save();
         }
@@ -100,7 +100,7 @@ impl<'a> Step<'a> {
 
     /// Writes any pending changes to disk. A leader also remembers which of its own proposals the
     /// write contains, so that it can count its acceptances once they are durable.
-    pub fn save(&mut self) {
+    pub(crate) fn save(&mut self) {
         if !self.promise_unsaved && self.unsaved.is_empty() {
             return;
         }
@@ -123,18 +123,18 @@ impl<'a> Step<'a> {
     }
 
     /// Records in the trace that a message from node `from` had no effect because of its ballot.
-    pub fn report_ballot_check(&mut self, from: u16) {
+    pub(crate) fn report_ballot_check(&mut self, from: u16) {
         self.out.note(ProtocolEvent::Contained { by: "ballot check", from: Address::Node(from) });
     }
 
     /// Changes this node's role and records the change in the trace.
-    pub fn set_role(&mut self, role: Role, ballot: Ballot) {
+    pub(crate) fn set_role(&mut self, role: Role, ballot: Ballot) {
         self.state.role = role;
         self.out.note(ProtocolEvent::Role { role, epoch: ballot.0 });
     }
 
     /// Returns whether `node` owns `ballot`. Only a Byzantine node uses another node's ballot.
-    pub fn owns_ballot(&self, ballot: Ballot, node: u16) -> bool {
+    pub(crate) fn owns_ballot(&self, ballot: Ballot, node: u16) -> bool {
         ballot.owner(self.paxos.nodes) == Some(node)
     }
 
@@ -169,7 +169,7 @@ impl<'a> Step<'a> {
     }
 
     /// Returns the entries accepted from slot `first` onwards.
-    pub fn accepted_from(&self, first: u64) -> Entries {
+    pub(crate) fn accepted_from(&self, first: u64) -> Entries {
         let entries = self.state.log.range(first..);
         entries.map(|(slot, entry)| (*slot, *entry)).collect()
     }
@@ -199,7 +199,7 @@ impl<'a> Step<'a> {
 
     /// Raises the promised ballot to `ballot`, if that is higher. The change is written by the next
     /// `save`, and appears in the trace as a vote for the ballot's owner.
-    pub fn promise(&mut self, ballot: Ballot) {
+    pub(crate) fn promise(&mut self, ballot: Ballot) {
         self.state.observe_ballot(ballot);
         if ballot > self.state.promised {
             self.state.promised = ballot;
@@ -212,7 +212,7 @@ impl<'a> Step<'a> {
     }
 
     /// Stores an entry that was accepted or learnt to be chosen.
-    pub fn accept(&mut self, slot: u64, entry: Entry) {
+    pub(crate) fn accept(&mut self, slot: u64, entry: Entry) {
         let previous = self.state.log.insert(slot, entry);
         if previous == Some(entry) {
             return;
@@ -228,7 +228,7 @@ impl<'a> Step<'a> {
     }
 
     /// Tells node `from` that this node has promised a ballot higher than `ballot`.
-    pub fn refuse(&mut self, from: u16, ballot: Ballot, slot: u64) {
+    pub(crate) fn refuse(&mut self, from: u16, ballot: Ballot, slot: u64) {
         self.report_ballot_check(from);
         self.out.decide(DecisionKind::LowBallot { proposer: Address::Node(from), accepts: false });
         let promised = self.state.promised;

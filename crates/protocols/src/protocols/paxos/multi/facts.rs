@@ -16,7 +16,7 @@ use crate::protocols::common::topic::Topic;
 use crate::protocols::facts::{Facts, Leadership, Proposal, Quorum, TimerPurpose, has_kind};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Follower, Role::Candidate, Role::Leader],
     diagram: super::diagram::diagram,
     leadership: Leadership::Stable,
@@ -38,7 +38,7 @@ pub static FACTS: Facts = Facts {
 
 /// Returns the quorum sizes. A request needs only the quorum of phase 2, because phase 1 runs only
 /// to elect a leader.
-pub fn quorum(spec: &MultiPaxosSpec, nodes: u16) -> Quorum {
+pub(crate) fn quorum(spec: &MultiPaxosSpec, nodes: u16) -> Quorum {
     let sizes = spec.quorums(nodes);
     let prepare = usize::from(sizes.prepare);
     let accept = usize::from(sizes.accept);

@@ -36,10 +36,10 @@ pub struct Entries(Option<Arc<[(u64, Entry)]>>);
 
 impl Entries {
     /// An empty list of entries, which needs no allocation.
-    pub const NONE: Entries = Entries(None);
+    pub(crate) const NONE: Entries = Entries(None);
 
     /// Returns the (slot, entry) pairs.
-    pub fn as_slice(&self) -> &[(u64, Entry)] {
+    pub(crate) fn as_slice(&self) -> &[(u64, Entry)] {
         self.0.as_deref().unwrap_or(&[])
     }
 }
@@ -121,7 +121,7 @@ pub enum Message {
 
 impl Message {
     /// Returns the message's kind and key fields for the trace.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         match self {
             Message::Prepare { ballot, first } => {
                 MessageSummary::new(&PREPARE, [ballot.0, *first, 0, 0])
@@ -163,25 +163,29 @@ const fn kind(
     MessageKind { name, glyph, nature: class, fields }
 }
 
-pub static PREPARE: MessageKind = kind("Prepare", '◇', MessageClass::Control, &["ballot", "first"]);
-pub static PROMISE: MessageKind =
+pub(crate) static PREPARE: MessageKind =
+    kind("Prepare", '◇', MessageClass::Control, &["ballot", "first"]);
+pub(crate) static PROMISE: MessageKind =
     kind("Promise", '◆', MessageClass::Control, &["ballot", "decided", "accepted"]);
-pub static ACCEPT: MessageKind =
+pub(crate) static ACCEPT: MessageKind =
     kind("Accept", '■', MessageClass::Request, &["ballot", "slot", "call"]);
-pub static ACCEPTED: MessageKind = kind("Accepted", '□', MessageClass::Reply, &["ballot", "slot"]);
-pub static REFUSAL: MessageKind =
+pub(crate) static ACCEPTED: MessageKind =
+    kind("Accepted", '□', MessageClass::Reply, &["ballot", "slot"]);
+pub(crate) static REFUSAL: MessageKind =
     kind("Refusal", '×', MessageClass::Reply, &["ballot", "promised", "slot"]);
-pub static LEARN: MessageKind = kind("Learn", '▣', MessageClass::Control, &["ballot", "slot"]);
-pub static HEARTBEAT: MessageKind =
+pub(crate) static LEARN: MessageKind =
+    kind("Learn", '▣', MessageClass::Control, &["ballot", "slot"]);
+pub(crate) static HEARTBEAT: MessageKind =
     kind("Heartbeat", '•', MessageClass::Probe, &["ballot", "decided"]);
 /// `Ask`, the catch-up request.
-pub static ASK: MessageKind = kind("Ask", '?', MessageClass::Request, &["first"]);
+pub(crate) static ASK: MessageKind = kind("Ask", '?', MessageClass::Request, &["first"]);
 /// `Teach`, the catch-up response.
-pub static TEACH: MessageKind = kind("Teach", '▤', MessageClass::Reply, &["first", "entries"]);
+pub(crate) static TEACH: MessageKind =
+    kind("Teach", '▤', MessageClass::Reply, &["first", "entries"]);
 
 /// Returns the long and short display labels of a message, or `None` to display the message type's
 /// name instead.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Heartbeat" => ("heartbeat", "heartbeat"),
         "Refusal" => ("stale ballot", "stale"),

@@ -68,19 +68,19 @@ use crate::protocols::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 
 /// Maximum number of proposed but undecided slots at a leader (`α` in §3). Further requests are
 /// dropped, and their clients retry.
-pub const OPEN_MAX: u64 = 1_024;
+pub(crate) const OPEN_MAX: u64 = 1_024;
 /// An acceptor ignores proposals for slots more than this far past its last decided slot, so that a
 /// Byzantine node cannot exhaust its memory. The limit exceeds `OPEN_MAX` so that a lagging
 /// acceptor can still take part.
-pub const AHEAD_MAX: u64 = 8 * OPEN_MAX;
+pub(crate) const AHEAD_MAX: u64 = 8 * OPEN_MAX;
 /// Maximum number of decided log entries that an acceptor includes in a `VotingState`. A proposer
 /// that is further behind must catch up before it receives a promise.
-pub const ENTRIES_MAX: u64 = 2 * OPEN_MAX;
+pub(crate) const ENTRIES_MAX: u64 = 2 * OPEN_MAX;
 /// Maximum number of log entries in one catch-up response (`Teach`), so that catch-up does not
 /// saturate the link.
-pub const TAUGHT_MAX: usize = 64;
+pub(crate) const TAUGHT_MAX: usize = 64;
 /// Maximum number of proposals that a leader retransmits per heartbeat.
-pub const RESENT_MAX: usize = 64;
+pub(crate) const RESENT_MAX: usize = 64;
 
 /// Configuration of the Multi-Paxos protocol.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -168,7 +168,7 @@ impl MultiPaxosSpec {
     /// # Errors
     /// Fails if a timer or quorum is invalid, or `heartbeat` is not shorter than the election
     /// timeout.
-    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         crate::protocols::check_timer_range("election_timeout", &self.election_timeout)?;
         crate::protocols::check_timer("heartbeat", self.heartbeat)?;
         self.quorums(nodes).check(nodes, self.disjoint_quorums)?;
@@ -209,8 +209,8 @@ impl Default for MultiPaxosSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct MultiPaxos {
     /// Number of nodes, at least one.
-    pub nodes: u16,
-    pub spec: MultiPaxosSpec,
+    pub(crate) nodes: u16,
+    pub(crate) spec: MultiPaxosSpec,
 }
 
 /// A node's timers.

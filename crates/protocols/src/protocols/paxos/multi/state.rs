@@ -27,7 +27,7 @@ pub struct Stable {
     /// The slot up to which all entries are known to be decided. A change to this field alone does
     /// not trigger a disk write, because a restarted node can learn the decisions again from its
     /// peers.
-    pub decided: u64,
+    pub(crate) decided: u64,
     /// The entries that this node has accepted, keyed by log slot.
     pub log: Log,
 }
@@ -36,16 +36,16 @@ pub struct Stable {
 #[derive(Clone, Debug)]
 pub struct Delta {
     /// The highest ballot promised.
-    pub promised: Ballot,
+    pub(crate) promised: Ballot,
     /// The slot up to which all entries are known to be decided.
-    pub decided: u64,
+    pub(crate) decided: u64,
     /// Entries that were accepted or learnt to be chosen.
-    pub entries: SmallVec<(u64, Entry), 1>,
+    pub(crate) entries: SmallVec<(u64, Entry), 1>,
 }
 
 impl Delta {
     /// Applies the update to `stable`.
-    pub fn persist(&self, stable: &mut Stable) {
+    pub(crate) fn persist(&self, stable: &mut Stable) {
         stable.promised = self.promised;
         stable.decided = self.decided;
         for (slot, entry) in &self.entries {
@@ -56,7 +56,7 @@ impl Delta {
 
 /// A proposal by the leader that is not yet chosen.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Open {
+pub(crate) struct Open {
     /// The acceptors that have accepted the proposal.
     pub accepted: Voters,
     /// Whether the leader has sent a heartbeat since it sent this proposal. If the proposal is
@@ -67,7 +67,7 @@ pub struct Open {
 /// The leader's acceptance of its own proposal. It counts towards the quorum only once it is
 /// durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct SelfAcceptance {
+pub(crate) struct SelfAcceptance {
     /// The disk write that makes the acceptance durable.
     pub write_id: WriteId,
     pub ballot: Ballot,
@@ -78,50 +78,50 @@ pub struct SelfAcceptance {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// This node's number.
-    pub me: u16,
+    pub(crate) me: u16,
 
     // Acceptor state, which is persisted or being persisted.
     /// The highest ballot promised.
-    pub promised: Ballot,
+    pub(crate) promised: Ballot,
     /// Entries that were accepted or learnt to be chosen.
-    pub log: Log,
+    pub(crate) log: Log,
 
     // Learner state.
     /// The slot up to which all entries are decided and applied to the store.
-    pub decided: u64,
+    pub(crate) decided: u64,
     /// Chosen slots that cannot be applied yet, because an earlier slot is still undecided.
-    pub chosen: BTreeSet<u64>,
+    pub(crate) chosen: BTreeSet<u64>,
     /// The key-value store to which decided commands are applied.
-    pub store: Store,
+    pub(crate) store: Store,
 
     // Leadership state.
-    pub role: Role,
+    pub(crate) role: Role,
     /// The current leader, if known.
-    pub leader: Option<u16>,
+    pub(crate) leader: Option<u16>,
     /// Leaders that this node suspects of having failed: it timed out waiting for them and has
     /// received nothing from them since.
-    pub suspected: BTreeSet<Address>,
+    pub(crate) suspected: BTreeSet<Address>,
 
     // Proposer state, used as candidate and as leader.
     /// The highest ballot seen.
-    pub highest_ballot: Ballot,
+    pub(crate) highest_ballot: Ballot,
     /// This node's ballot as candidate or leader.
-    pub ballot: Ballot,
+    pub(crate) ballot: Ballot,
     /// The acceptors that have promised `ballot`.
-    pub promises: Voters,
+    pub(crate) promises: Voters,
     /// For each log slot, the highest-ballot proposal that acceptors reported in their promises.
-    pub reported: BTreeMap<u64, Entry>,
+    pub(crate) reported: BTreeMap<u64, Entry>,
     /// The log slot that the leader will assign to the next command.
-    pub next: u64,
+    pub(crate) next: u64,
     /// Proposals that are not yet chosen, by slot.
-    pub open: BTreeMap<u64, Open>,
+    pub(crate) open: BTreeMap<u64, Open>,
     /// The leader's acceptances of its own proposals that are still waiting for their disk writes.
-    pub self_acceptances: VecDeque<SelfAcceptance>,
+    pub(crate) self_acceptances: VecDeque<SelfAcceptance>,
 }
 
 impl State {
     /// Recovers the state from disk. Replays the decided prefix up to the first missing slot.
-    pub fn new(me: u16, stable: Stable) -> State {
+    pub(crate) fn new(me: u16, stable: Stable) -> State {
         let mut state = State {
             me,
             promised: stable.promised,
@@ -150,7 +150,7 @@ impl State {
 
     /// Applies the slot after `decided`, which must be chosen. Returns its entry and, unless that
     /// is a no-op, the result of its command. Returns `None` if the entry is missing.
-    pub fn apply_next(&mut self) -> Option<(Entry, Option<Applied>)> {
+    pub(crate) fn apply_next(&mut self) -> Option<(Entry, Option<Applied>)> {
         let entry = *self.log.get(&(self.decided + 1))?;
         self.decided += 1;
         let applied = entry.command.map(|command| self.store.apply(&command));
@@ -158,12 +158,12 @@ impl State {
     }
 
     /// Returns the last slot with an accepted entry, or 0.
-    pub fn last_slot(&self) -> u64 {
+    pub(crate) fn last_slot(&self) -> u64 {
         self.log.get_max().map_or(0, |(slot, _)| *slot)
     }
 
     /// Returns the current leader's address, if known.
-    pub fn leader_address(&self) -> Option<Address> {
+    pub(crate) fn leader_address(&self) -> Option<Address> {
         self.leader.map(Address::Node)
     }
 

@@ -46,7 +46,7 @@ struct HighestReport {
 
 impl Step<'_> {
     /// Handles the event, then persists any unsaved state.
-    pub fn handle(mut self, event: &Event<Paxos>) {
+    pub(crate) fn handle(mut self, event: &Event<Paxos>) {
         match *event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Round) => self.on_round_timeout(),

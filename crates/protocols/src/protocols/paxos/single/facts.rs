@@ -19,7 +19,7 @@ use crate::protocols::facts::{
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Payload, Phase, Tally};
 
-pub static FACTS: Facts = Facts {
+pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Proposer, Role::Acceptor],
     diagram: super::diagram::diagram,
     refused_write: RefusedWrite::Correct,
@@ -49,7 +49,7 @@ pub static FACTS: Facts = Facts {
 };
 
 /// Returns the larger of the two phases' quorums, because every write runs both phases.
-pub fn quorum(spec: &PaxosSpec, nodes: u16) -> Quorum {
+pub(crate) fn quorum(spec: &PaxosSpec, nodes: u16) -> Quorum {
     let sizes = spec.quorums(nodes);
     let prepare = usize::from(sizes.prepare);
     let accept = usize::from(sizes.accept);

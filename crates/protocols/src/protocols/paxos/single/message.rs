@@ -12,11 +12,12 @@ use crate::protocols::paxos::Ballot;
 /// A proposed value: a client's write to the register. The request ID distinguishes writes of the
 /// same value and ties the proposal to a real request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[expect(clippy::struct_field_names, reason = "Paxos chooses a value, which here is a write")]
 pub struct Value {
     /// ID of the client request that this write came from.
     pub call: CallId,
     /// The key to write.
-    pub key: u64,
+    pub(crate) key: u64,
     /// The value to write.
     pub value: u64,
 }
@@ -31,7 +32,7 @@ pub struct Proposal {
 
 impl Proposal {
     /// Converts the proposal to the log entry that the property checkers (oracles) read.
-    pub fn slot(&self) -> Slot {
+    pub(crate) fn slot(&self) -> Slot {
         let Value { call, key, value } = self.value;
         Slot::of(self.ballot.0, call, Op::Write { key, value })
     }
@@ -79,7 +80,7 @@ pub enum Message {
 
 impl Message {
     /// Returns the message's kind and key fields for the trace.
-    pub fn detail(&self) -> MessageSummary {
+    pub(crate) fn detail(&self) -> MessageSummary {
         match self {
             Message::Prepare { ballot } => MessageSummary::new(&PREPARE, [ballot.0, 0, 0, 0]),
             Message::Promise { ballot, accepted: None } => {
@@ -100,42 +101,42 @@ impl Message {
     }
 }
 
-pub static PREPARE: MessageKind =
+pub(crate) static PREPARE: MessageKind =
     MessageKind {
         name: "Prepare", glyph: '◇', nature: MessageClass::Control, fields: &["ballot"]
     };
 /// A `VotingState` from an acceptor that has accepted nothing.
-pub static PROMISE: MessageKind =
+pub(crate) static PROMISE: MessageKind =
     MessageKind {
         name: "Promise", glyph: '◆', nature: MessageClass::Control, fields: &["ballot"]
     };
 /// A `VotingState` that reports an accepted proposal, which constrains the
 /// proposer's value.
-pub static PROMISE_BOUND: MessageKind = MessageKind {
+pub(crate) static PROMISE_BOUND: MessageKind = MessageKind {
     name: "Promise",
     glyph: '◈',
     nature: MessageClass::Control,
     fields: &["ballot", "accepted", "value"],
 };
-pub static ACCEPT: MessageKind = MessageKind {
+pub(crate) static ACCEPT: MessageKind = MessageKind {
     name: "Accept",
     glyph: '■',
     nature: MessageClass::Request,
     fields: &["ballot", "value"],
 };
-pub static ACCEPTED: MessageKind = MessageKind {
+pub(crate) static ACCEPTED: MessageKind = MessageKind {
     name: "Accepted",
     glyph: '□',
     nature: MessageClass::Reply,
     fields: &["ballot", "value"],
 };
-pub static REFUSAL: MessageKind = MessageKind {
+pub(crate) static REFUSAL: MessageKind = MessageKind {
     name: "Refusal",
     glyph: '×',
     nature: MessageClass::Reply,
     fields: &["ballot", "promised"],
 };
-pub static LEARN: MessageKind = MessageKind {
+pub(crate) static LEARN: MessageKind = MessageKind {
     name: "Learn",
     glyph: '▣',
     nature: MessageClass::Control,
@@ -144,6 +145,6 @@ pub static LEARN: MessageKind = MessageKind {
 
 /// Returns the long and short display labels of a message, or `None` to display the message type's
 /// name instead.
-pub fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     (summary.kind.name == "Refusal").then_some(("stale ballot", "stale"))
 }

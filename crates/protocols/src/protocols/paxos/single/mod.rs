@@ -40,13 +40,13 @@ use crate::protocols::{Entry, InvalidSetting, ProtocolSpec};
 
 /// Maximum number of requests waiting for the decision at one node. Further requests are dropped,
 /// and their clients retry.
-pub const WAITING_MAX: usize = 1_024;
+pub(crate) const WAITING_MAX: usize = 1_024;
 /// Maximum number of times that the backoff doubles. By then it far exceeds any round trip.
-pub const DOUBLINGS_MAX: u8 = 6;
+pub(crate) const DOUBLINGS_MAX: u8 = 6;
 /// Maximum number of doublings of the time that a proposer waits for a quorum. The wait must grow
 /// because the maximum message delay is unknown (Dwork, Lynch and Stockmeyer 1988). It is capped so
 /// that a cluster recovers quickly after a long partition.
-pub const PATIENCE_DOUBLINGS_MAX: u8 = 2;
+pub(crate) const PATIENCE_DOUBLINGS_MAX: u8 = 2;
 
 /// Configuration of single-decree Paxos.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -130,7 +130,7 @@ impl PaxosSpec {
     ///
     /// # Errors
     /// Fails if a timer or quorum is invalid.
-    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+    pub(crate) fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         crate::protocols::check_timer_range("timeout", &self.timeout)?;
         crate::protocols::check_timer_range("wait", &self.wait)?;
         self.quorums(nodes).check(nodes, self.disjoint_quorums)
@@ -160,8 +160,8 @@ impl Default for PaxosSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Paxos {
     /// Number of nodes, at least one.
-    pub nodes: u16,
-    pub spec: PaxosSpec,
+    pub(crate) nodes: u16,
+    pub(crate) spec: PaxosSpec,
 }
 
 /// A node's timers.

@@ -43,7 +43,7 @@ pub enum Phase {
 
 /// A proposer's round in progress.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Round {
+pub(crate) struct Round {
     /// Ballot number of the round.
     pub ballot: Ballot,
     /// Whether the round is collecting promises or acceptances, and those received so far.
@@ -52,7 +52,7 @@ pub struct Round {
 
 /// A client request that is waiting for the decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Waiting {
+pub(crate) struct Waiting {
     /// Request ID, with the latest attempt number.
     pub call: CallId,
     /// The read or write that the client requested.
@@ -67,7 +67,7 @@ pub struct Waiting {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     /// This node's ID.
-    pub me: u16,
+    pub(crate) me: u16,
 
     // Acceptor state: persisted, or being written.
     /// Highest ballot promised.
@@ -77,14 +77,14 @@ pub struct State {
 
     // Proposer state.
     /// Highest ballot seen.
-    pub highest_ballot: Ballot,
+    pub(crate) highest_ballot: Ballot,
     /// The round in progress, if any.
-    pub round: Option<Round>,
+    pub(crate) round: Option<Round>,
     /// Whether the proposer is backing off before a retry.
-    pub backing_off: bool,
+    pub(crate) backing_off: bool,
     /// Number of consecutive failed rounds, which determines how often the backoff is doubled.
     /// Capped at `DOUBLINGS_MAX`.
-    pub failures: u8,
+    pub(crate) failures: u8,
 
     // Learner state.
     /// The chosen proposal, if known.
@@ -92,12 +92,12 @@ pub struct State {
 
     // Client requests that are waiting for the decision.
     /// Pending requests, oldest first.
-    pub waiting: Vec<Waiting>,
+    pub(crate) waiting: Vec<Waiting>,
 }
 
 impl State {
     /// Creates the state of a node that boots with `stable` on its disk.
-    pub fn new(me: u16, stable: &Stable) -> State {
+    pub(crate) fn new(me: u16, stable: &Stable) -> State {
         State {
             me,
             promised: stable.promised,

@@ -49,17 +49,17 @@ const fn kind(name: &'static str, class: MessageClass) -> MessageKind {
 }
 
 // The name and class of each `Control` message in the trace.
-pub static ACTION: MessageKind = kind("Action", MessageClass::Control);
-pub static FETCH: MessageKind = kind("Fetch", MessageClass::Probe);
-pub static LOG: MessageKind = kind("Log", MessageClass::Probe);
-pub static PROMOTED: MessageKind = kind("Promoted", MessageClass::Probe);
-pub static STEP_DOWN: MessageKind = kind("StepDown", MessageClass::Control);
-pub static POLL: MessageKind = kind("Poll", MessageClass::Probe);
-pub static UPDATE: MessageKind = kind("Release", MessageClass::Control);
-pub static LOADED: MessageKind = kind("Loaded", MessageClass::Control);
+pub(crate) static ACTION: MessageKind = kind("Action", MessageClass::Control);
+pub(crate) static FETCH: MessageKind = kind("Fetch", MessageClass::Probe);
+pub(crate) static LOG: MessageKind = kind("Log", MessageClass::Probe);
+pub(crate) static PROMOTED: MessageKind = kind("Promoted", MessageClass::Probe);
+pub(crate) static STEP_DOWN: MessageKind = kind("StepDown", MessageClass::Control);
+pub(crate) static POLL: MessageKind = kind("Poll", MessageClass::Probe);
+pub(crate) static UPDATE: MessageKind = kind("Release", MessageClass::Control);
+pub(crate) static LOADED: MessageKind = kind("Loaded", MessageClass::Control);
 
 impl Control {
-    pub const fn summary(self) -> MessageSummary {
+    pub(crate) const fn summary(self) -> MessageSummary {
         let kind = match self {
             Control::Action(_) => &ACTION,
             Control::Fetch => &FETCH,
@@ -98,7 +98,7 @@ pub enum RecoveryTimer {
 }
 
 impl RecoveryTimer {
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             RecoveryTimer::Action => "action timer",
             RecoveryTimer::Restored => "restore timer",
@@ -112,14 +112,14 @@ impl RecoveryTimer {
     }
 
     /// Returns whether the timer fires only if an expected message does not arrive.
-    pub const fn is_timeout(self) -> bool {
+    pub(crate) const fn is_timeout(self) -> bool {
         matches!(self, RecoveryTimer::Expiry | RecoveryTimer::Failover)
     }
 }
 
 /// An instance's state for leases, replication, update rollouts and operator actions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Recovery {
+pub(crate) struct Recovery {
     /// The abnormal conditions that the instance is in and has reported, such as `CRASH_LOOP` or
     /// `NO_LEASE`.
     impairments: Vec<&'static str>,
@@ -161,11 +161,11 @@ impl Recovery {
         self.impairments.contains(&impairment)
     }
 
-    pub fn is_paused(&self) -> bool {
+    pub(crate) fn is_paused(&self) -> bool {
         self.has_impairment(PAUSED)
     }
 
-    pub fn is_in_crash_loop(&self) -> bool {
+    pub(crate) fn is_in_crash_loop(&self) -> bool {
         self.has_impairment(CRASH_LOOP)
     }
 }
