@@ -1,4 +1,6 @@
-//! The terminal UI: keys become commands, commands update the state, and the state is drawn.
+//! The terminal UI, of which the library exports only `run` and its arguments.
+//!
+//! Keys become commands, commands update the state, and the state is drawn.
 //!
 //! Data flows one way. The keymap turns a key into a command, and `app` applies it to the screen in
 //! front or to the `State`, which owns the `Session`. `app::draw` draws the state without modifying

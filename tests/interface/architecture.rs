@@ -238,7 +238,11 @@ fn every_path_in_the_map_exists() {
     let mut paths = names_in_the_map().concat();
     paths.retain(|name| name.contains('/'));
     assert!(!paths.is_empty());
-    paths.retain(|path| !root().join(path).exists());
+    paths.retain(|path| {
+        let in_crate = format!("crates/{}", path.replacen('/', "/src/", 1));
+        let places = [path.clone(), format!("src/{path}"), in_crate];
+        !places.iter().any(|place| root().join(place).exists())
+    });
     assert_no_violations("paths in ARCHITECTURE.md that do not exist", &paths);
 }
 

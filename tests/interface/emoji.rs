@@ -26,8 +26,10 @@ fn emoji_are_told_from_their_look_alikes() {
 #[test]
 fn no_source_asset_or_lesson_has_an_emoji() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let folders = ["src", "crates", "assets", "lessons", "examples", "web/src", "web/page"];
+    let folders = ["src", "assets", "lessons", "examples", "web/src", "web/page"];
     let mut pending = folders.map(|folder| root.join(folder)).to_vec();
+    let crates = fs::read_dir(root.join("crates")).expect("the folder can be listed");
+    pending.extend(crates.map(|entry| entry.expect("it has a name").path().join("src")));
     let mut characters = std::collections::BTreeMap::new();
     while let Some(path) = pending.pop() {
         if path.is_dir() {

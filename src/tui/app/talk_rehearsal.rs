@@ -473,12 +473,14 @@ fn check_excerpts(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProb
 
 /// Lists the errors and warnings in a talk: unexpected status headlines, lines that do nothing,
 /// caption numbers that are not on screen, text that does not fit, and missing speaker notes.
+#[cfg(feature = "testing")]
 pub fn surprises(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<String> {
     check(talk, shown).iter().map(ToString::to_string).collect()
 }
 
 /// Rehearses a talk twice, with `salt` as the seed for the random keys. Returns the screens shown
 /// and the errors and warnings found.
+#[cfg(feature = "testing")]
 pub fn rehearse(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<String>) {
     let (shown, problems) = rehearsal(talk, salt);
     (shown, problems.iter().map(ToString::to_string).collect())

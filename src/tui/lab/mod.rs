@@ -278,6 +278,7 @@ impl Lab {
 
     /// Simulates up to `until` without playing, as `Session::advance_to` does. Tests and
     /// screenshots use this to reach a moment.
+    #[cfg(feature = "testing")]
     pub fn simulate_to(&mut self, until: Instant, steps_max: u64) -> bool {
         self.session.advance_to(until, steps_max)
     }

@@ -143,6 +143,7 @@ const fn is_at_least(area: Rect, (width, height): (u16, u16)) -> bool {
 }
 
 /// Draws the overview over the whole area.
+#[cfg(feature = "testing")]
 pub fn draw(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,

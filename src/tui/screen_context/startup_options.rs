@@ -58,7 +58,6 @@ pub enum StartScreen {
     /// A spaced-repetition review of the lesson questions that are due.
     Review,
     /// A run of an incident file's scenario, possibly with changed settings.
-    #[doc(hidden)]
     Incident {
         /// The incident definition that determines how the run is displayed.
         incident: &'static faultlab_lab::incidents::Incident,

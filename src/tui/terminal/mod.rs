@@ -10,7 +10,6 @@ mod signal_thread;
 #[cfg(feature = "terminal")]
 pub(crate) mod signals;
 // Public only for the benchmark of keys.
-#[doc(hidden)]
 pub mod worker;
 
 use std::io::IsTerminal;

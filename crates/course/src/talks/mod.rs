@@ -9,7 +9,7 @@
 //! determines what happens, and a rehearsal reports slides whose outcome differs from what they
 //! say.
 //!
-//! To add a talk, put a file in `assets/talks` and list it in `TALKS`.
+//! To add a talk, put a file in `assets/talks` and list it in `assets/lib.rs`.
 
 pub mod audience_votes;
 pub mod cast;

@@ -4,7 +4,7 @@
 //! scenario has changed since, the file can be read again with each name *pinned* to a release, as
 //! in `Named("facebook-2021@0.3.0")`. A file may also have such a name itself.
 //!
-//! `FORMER` holds the replaced texts of built-in scenarios, the most recently replaced first.
+//! `FORMER_SCENARIOS` holds the replaced texts, the most recently replaced first.
 
 use faultlab_assets::FORMER_SCENARIOS;
 use itertools::Itertools;
@@ -15,7 +15,7 @@ use crate::parse::source_map::{self, Kind};
 
 struct Release {
     version: &'static str,
-    /// Number of entries at the start of `FORMER` that have been replaced since this release.
+    /// Number of leading `FORMER_SCENARIOS` that have been replaced since this release.
     replaced_since: usize,
 }
 

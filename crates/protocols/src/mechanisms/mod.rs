@@ -12,8 +12,7 @@
 //! The catalogue does not claim that a mechanism helps in a given run. To find out, turn it off and
 //! repeat the run.
 //!
-//! The lists in `catalogue` are public arrays, so their lengths cannot change. CONTRIBUTING.md says
-//! how to add a mechanism.
+//! CONTRIBUTING.md says how to add a mechanism.
 
 pub mod catalogue;
 pub mod circuit_breaker;

@@ -3,8 +3,6 @@
 //! Each kind of client has its own module and is a step function over its own state. A client knows
 //! only what it sent and received. It knows nothing about faults, and leaves checking the responses
 //! to the oracles, which test a run against the system's guarantees.
-//!
-//! `WorkloadSpec` is a public, exhaustive enum, so a new variant would break programs that use it.
 
 mod any_client;
 mod detect_unhealthy_nodes;

@@ -1,6 +1,6 @@
 //! The plain data with which a protocol shows its state, such as a table of votes or a curve.
 //!
-//! Each protocol reads a [`Moment`] of the run and builds a [`Diagram`] in the `diagram.rs` of its
+//! Each protocol reads a `Moment` of the run and builds a [`Diagram`] in the `diagram.rs` of its
 //! folder. Shared widgets draw it. For Paxos, the parts are roughly:
 //!
 //! ```text

@@ -2,7 +2,7 @@
 //!
 //! To add a condition, add a [`ConditionKind`](super::condition_kind::ConditionKind), give it a row
 //! in `relevance_table`, log it in a rule here, give it a sentence in `render::conditions`, and
-//! check that sentence in `causes::tests`.
+//! check that sentence in `causes::testing`.
 
 mod altered_data;
 mod client_requests;
