@@ -27,6 +27,7 @@ cp "$built" LICENSE-MIT LICENSE-APACHE "$work/$name"
 scripts/notices.sh Cargo.toml "$host" "$work/$name"
 # The manual, and what it links to or uses as an example.
 cp -R README.md CHANGELOG.md CONTRIBUTING.md ARCHITECTURE.md docs assets examples lessons "$work/$name"
+rm "$work/$name"/{assets,lessons}/{Cargo.toml,*.rs}
 cp screenshots/*.svg "$work/$name/screenshots"
 # On Windows, the symbols are in a separate file.
 [[ $host == *windows* ]] || strip "$work/$name/$program"
