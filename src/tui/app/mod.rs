@@ -39,6 +39,7 @@ use self::controllers::open_home_selection as home;
 use faultlab_lab::Replay;
 #[cfg(feature = "terminal")]
 pub(super) use keys::is_too_small;
+#[cfg(feature = "terminal")]
 pub use lesson_layout_lint::layout_warnings;
 use state::{Overlay, State};
 
