@@ -296,7 +296,7 @@ impl Pbft {
 
     /// Builds the state of a booting replica from its disk. The stored checkpoint is used only if
     /// it matches its digest.
-    fn state_from_disk(&self, me: u16, disk: Option<&Stable>) -> State {
+    fn state_from_disk(me: u16, disk: Option<&Stable>) -> State {
         let genesis = Pbft::genesis();
         let mut state = State::new(me, &genesis);
         let Some(disk) = disk else { return state };
@@ -339,7 +339,7 @@ impl Protocol for Pbft {
 
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Pbft>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
-        let mut state = self.state_from_disk(me, disk);
+        let mut state = Pbft::state_from_disk(me, disk);
         let mut step = Step { pbft: self, state: &mut state, out };
         step.report_role();
         if let Some(disk) = disk {
