@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use syn::visit::{self, Visit};
-use syn::{Fields, Ident, ImplItem, Type, Visibility};
+use syn::{Ident, ImplItem, Type, Visibility};
 
 #[derive(Clone, PartialEq)]
 pub enum Kind {
@@ -74,12 +74,12 @@ impl Declarations {
         let mut shows = names(|names| names.visit_generics(&item.generics));
         for field in &item.fields {
             let in_field = names(|names| names.visit_type(&field.ty));
-            match (&field.ident, &item.fields, &field.vis) {
-                (Some(name), ..) => {
+            match (&field.ident, &field.vis) {
+                (Some(name), _) => {
                     self.add(&field.vis, name, Kind::Field(item.ident.to_string()), in_field);
                 }
                 // The compiler reports `Span(5)` as a use of the struct, and not of its field.
-                (None, Fields::Unnamed(_), Visibility::Public(_)) => shows.extend(in_field),
+                (None, Visibility::Public(_)) => shows.extend(in_field),
                 _ => {}
             }
         }
@@ -113,10 +113,10 @@ impl Visit<'_> for Declarations {
         match item {
             syn::Item::Fn(item) => self.add(&item.vis, &item.sig.ident, Kind::Value, whole()),
             syn::Item::Const(item) => {
-                self.add(&item.vis, &item.ident, Kind::Value, of_type(&item.ty))
+                self.add(&item.vis, &item.ident, Kind::Value, of_type(&item.ty));
             }
             syn::Item::Static(item) => {
-                self.add(&item.vis, &item.ident, Kind::Value, of_type(&item.ty))
+                self.add(&item.vis, &item.ident, Kind::Value, of_type(&item.ty));
             }
             syn::Item::Enum(item) => self.add(&item.vis, &item.ident, Kind::Type, whole()),
             syn::Item::Trait(item) => self.add(&item.vis, &item.ident, Kind::Type, whole()),
@@ -156,5 +156,6 @@ fn has_base(fields: TokenStream) -> bool {
         _ => 'x',
     };
     let marks: String = fields.into_iter().map(mark).collect();
-    format!(",{marks}").contains(",..x") || format!(",{marks}").contains(",..*")
+    let marks = format!(",{marks}");
+    marks.contains(",..x") || marks.contains(",..*")
 }
