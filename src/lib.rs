@@ -44,7 +44,7 @@
 //! | Write a protocol, or read the trace | [`sim`] |
 //! | Open a run in the lab | [`tui`] |
 //!
-//! These types come from the `faultlab-*` crates, which promise nothing. So rely only on the
+//! These types come from the `faultlab-*` crates, which have no stable API. So rely only on the
 //! methods and fields that `docs/library.md` and the examples show.
 //!
 //! # Your own protocol

@@ -1,6 +1,6 @@
 //! The parts of the interface that the programs in `tests`, `benches` and `screenshots` drive.
 //!
-//! Only the `testing` feature compiles this module, and it promises nothing.
+//! Only the `testing` feature compiles this module, and it has no stable API.
 
 pub use crate::tui::app::state::State;
 pub use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};

@@ -7,7 +7,8 @@
 //! - An on-call [`Case`](oncall::case::Case) hides a fault, which the learner must find.
 //! - A design [`Brief`](design::Brief) asks for a system that withstands some attacks.
 //!
-//! Start with `lessons/course/mod.rs`, beside the file of the first lesson.
+//! Start with this crate's `lessons/course/mod.rs`. Keep a built-in lesson open as an example, such
+//! as `l01-fault-error-failure.ron`.
 
 #![cfg_attr(not(test), deny(clippy::disallowed_names))]
 

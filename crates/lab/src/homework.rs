@@ -1,7 +1,7 @@
 //! The exercise that a talk sets as homework. A run that is made for it carries it along, so that
 //! the run reopens with its task, and can be graded without naming the talk.
 //!
-//! Non-goals: judging a run (`talks::homework_grading`).
+//! Non-goals: judging a run (`faultlab-course`).
 
 use faultlab_sim::Span;
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 //! - A [`Scenario`] names a protocol, a workload and some faults.
 //! - A [`Session`] runs it with a seed, takes the user's commands, and can rewind and branch.
 //! - A [`Replay`] is what must be saved to repeat a session.
-//! - An [`Incident`](incidents::Incident) tells a real outage from the run of a service graph.
+//! - An [`Incident`](incidents::Incident) recreates a real outage as a run of a service graph.
 //!
 //! Start with `session/mod.rs`. Finding causes and choosing what to show are the job of
 //! `faultlab-analysis`.
@@ -15,7 +15,7 @@
 //! | `trace_queries` | Read-only questions about a trace |
 //! | `assessment` | A run's state, faults, errors and failures at one moment |
 //! | `service_levels` | Success rates, latencies and SLOs |
-//! | `what_if` | The numbers and defences that `=` offers, and what would activate a latent fault |
+//! | `what_if` | Other settings to compare a run with, and what would activate a latent fault |
 //! | `text` | English for events, faults and findings, which the screen and the reports share |
 
 #![cfg_attr(not(test), deny(clippy::disallowed_names))]

@@ -8,7 +8,7 @@
 //! - An [`Oracle`](oracles::Oracle) reads the trace, and reports a violated property.
 //!
 //! Start with `protocols/raft/mod.rs`, and then `oracles/errors/election_safety.rs`, which checks
-//! it. The protocols know nothing of the faults or the oracles, and you can skip the other ones.
+//! it. You can skip the other protocols. No protocol knows about faults or oracles.
 
 #![cfg_attr(not(test), deny(clippy::disallowed_names))]
 

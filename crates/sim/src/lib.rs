@@ -7,7 +7,8 @@
 //! - A [`World`] runs a cluster of such nodes, and takes each [`Input`], such as a fault.
 //! - Each event leaves a [`Record`] in the *trace*, with its causes.
 //!
-//! Start with `protocol/mod.rs`, and then read `step` in `kernel/mod.rs`.
+//! Start with `protocol/mod.rs`. Then read `process_next` in `kernel/mod.rs`, and `process_pending`
+//! in `kernel/step.rs`.
 //!
 //! # The kernel
 //!

@@ -1,4 +1,4 @@
-//! Three small things that every other crate uses, and that are no part of the simulation.
+//! Three small helpers that the other crates share, and that are no part of the simulation.
 //!
 //! [`english`] formats plurals, numbers and lists, [`invariant!`] is an assertion for tests and
 //! debug builds, and [`share()`] shortens a long test. You can skip this crate.

@@ -2,8 +2,8 @@
 //!
 //! `write_output` writes to paths that the user names, in place, like any other program. `app_data`
 //! writes faultlab's own files atomically, so that the previous contents are never lost. Every read
-//! has a size limit, and all text is decoded by `lab::parse::encoding`. `identity` says whether two
-//! paths lead to the same file.
+//! has a size limit, and all text is decoded by `faultlab_lab::parse::encoding`. `identity` says
+//! whether two paths lead to the same file.
 //!
 //! Non-goals: interpreting file contents.
 
@@ -104,7 +104,7 @@ fn app_folder(
     Some(platform_folder(&strategy).join("faultlab"))
 }
 
-/// Reads a text file of at most `bytes_max` bytes, and decodes it as `lab::decode` does.
+/// Reads a text file of at most `bytes_max` bytes, and decodes it as `faultlab_lab::decode` does.
 ///
 /// # Errors
 /// Fails if the file cannot be read, is too large, or is neither UTF-8 nor UTF-16.

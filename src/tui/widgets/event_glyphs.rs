@@ -1,5 +1,5 @@
 //! Glyphs and styles for trace records, shared so that every view marks a record the same way. The
-//! text descriptions come from `lab::text`.
+//! text descriptions come from `faultlab_lab::text`.
 //!
 //! A *trace record* is one event of a simulated run. The file also has a few queries about roles
 //! and scheduled faults.

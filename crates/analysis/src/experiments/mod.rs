@@ -3,7 +3,7 @@
 //!
 //! This file contains the catalogue; `harness` has the parameters, parallel trials, statistics and
 //! tables. Each trial is an independent simulation with its own seed, and results are collected in
-//! trial order, so the output does not depend on the number of cores. No other module below `tui`
+//! trial order, so the output does not depend on the number of cores. Nothing else in the engine
 //! uses threads.
 //!
 //! Non-goals: separate models of the protocols. An experiment runs the real implementation and

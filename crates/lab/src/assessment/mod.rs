@@ -16,7 +16,7 @@
 //! Every screen and report draws the assessment, and derives no verdict of its own.
 //!
 //! Non-goals: English, and causes. An error or failure is listed under the faults during which it
-//! occurred. Only a rerun shows that a fault caused it (see `causes`).
+//! occurred. Only a rerun shows that a fault caused it (see `faultlab-analysis`).
 
 mod abort;
 mod cluster;

@@ -79,7 +79,7 @@ pub(crate) fn to_diagnostic(error: &Error) -> Wording {
         Error::ExpectedDifferentLength { expected, found } => {
             Wording::new(format!("wrong number of elements: {found}"), expected.clone())
         }
-        // The crate's own `Deserialize` impls format their errors as "<message>; expected
+        // faultlab's own `Deserialize` impls format their errors as "<message>; expected
         // <expected>".
         Error::Message(text) => match text.split_once("; expected ") {
             Some((message, expected)) => Wording::new(message, expected),

@@ -9,12 +9,12 @@
 //! trace record --> GroundTruth --> each subscribed Oracle --> Signal (start or end) --> Verdict
 //! ```
 //!
-//! Each oracle is declared by a [`Kind`], and listed in [`ORACLES`]. CONTRIBUTING.md says how to
+//! Each oracle is declared by a [`Kind`], and listed in `CATALOGUE`. CONTRIBUTING.md says how to
 //! add one.
 //!
 //! Non-goals: reading node state or a clock (records are the only input), and finding causes (see
-//! `causes`). Oracles receive no message records, so verdicts do not depend on whether messages are
-//! traced.
+//! `faultlab-analysis`). Oracles receive no message records, so verdicts do not depend on whether
+//! messages are traced.
 
 pub mod client_harm;
 pub mod display_names;

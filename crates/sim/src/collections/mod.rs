@@ -4,7 +4,7 @@
 //! the newest entries, so the chunked list and the snapshot map store those unshared and share only
 //! the rest. The slab and the hash table are for small data and are cloned in full.
 //!
-//! The small map exists to keep the build short, and is used throughout the crate.
+//! The small map exists to keep the build short, and is used throughout faultlab.
 //!
 //! Non-goals: iterating over a table in hash order.
 

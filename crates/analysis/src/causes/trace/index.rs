@@ -317,7 +317,7 @@ pub(crate) fn called(report: &ClientReport) -> Option<(Address, u32)> {
     report.call().map(|call| (call.client, call.serial))
 }
 
-/// The same as [`applied_primitive`], under the name that this crate uses.
+/// Returns the fault primitive that `record` applied, if any.
 pub(crate) fn applied_primitive(record: &Record) -> Option<&FaultPrimitive> {
     match &record.what {
         EventKind::PrimitiveApplied { primitive, .. } => Some(primitive),

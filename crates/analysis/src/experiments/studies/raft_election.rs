@@ -3,7 +3,7 @@
 //! This reproduces the worst-case setup of figure 16 (Ongaro and Ousterhout, USENIX ATC 2014, §9.3;
 //! Ongaro's dissertation, §9.4). The leader broadcasts a heartbeat just before it crashes, so all
 //! election timers start together and split votes are frequent. Logs differ in length, so only some
-//! survivors can win. The experiment uses this crate's Raft and simulator, and the crash is an
+//! survivors can win. The experiment uses faultlab's Raft and simulator, and the crash is an
 //! ordinary fault.
 //!
 //! Each trial (`Cluster::downtime`) elects a first leader, leaves some followers with shorter logs,

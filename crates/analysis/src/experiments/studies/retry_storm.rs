@@ -6,7 +6,7 @@
 //! of `B` requests never clears if `B ≥ 2Cτ`: after `τ` there are `B − Cτ` stale requests and as
 //! many fresh ones, and serving the stale ones alone makes the fresh ones time out.
 //!
-//! The experiment uses this crate's node queue with a custom client, and shows the bound for
+//! The experiment uses faultlab's node queue with a custom client, and shows the bound for
 //! comparison. The bound was derived for this model and is not a published result. It is sufficient
 //! but not necessary: background requests share the queue, so somewhat smaller bursts also persist.
 //!

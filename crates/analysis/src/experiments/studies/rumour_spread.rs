@@ -1,7 +1,7 @@
 //! Measures how far and how fast an update spreads by rumour mongering or anti-entropy.
 //!
 //! The setup follows the tables of Demers et al. (PODC 1987): one site has an update, and all sites
-//! act in cycles. The experiment uses this crate's gossip protocol and simulator. A message takes a
+//! act in cycles. The experiment uses faultlab's gossip protocol and simulator. A message takes a
 //! hundredth of a cycle, so every exchange completes within its cycle.
 //!
 //! A *site* is a node. In *rumour mongering*, a site spreads a new update until it loses interest,

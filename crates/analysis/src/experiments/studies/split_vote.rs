@@ -2,7 +2,7 @@
 //! together.
 //!
 //! Ongaro's dissertation (2014, §9.2) gives a formula for uniformly distributed timeouts and a
-//! fixed latency. The experiment runs this crate's Raft under the formula's assumptions: disk
+//! fixed latency. The experiment runs faultlab's Raft under the formula's assumptions: disk
 //! writes are instantaneous, and timeouts are so long relative to their range that no server times
 //! out twice before the first election is over.
 //!

@@ -1,7 +1,7 @@
 //! Measures SWIM's message load and how quickly it detects a crash.
 //!
 //! In each trial a group runs for some protocol periods, and then one member crashes just before a
-//! period begins. The experiment uses this crate's SWIM and simulator, with the periods of all
+//! period begins. The experiment uses faultlab's SWIM and simulator, with the periods of all
 //! members aligned so that they can be counted.
 //!
 //! In each *protocol period*, every member probes one other member with a ping. If no ack arrives,
