@@ -151,6 +151,14 @@ fn the_engine_and_the_screens_do_no_io() {
     assert_no_violations("words that do not belong here", &wrong);
 }
 
+/// A profile setting turns them on, and nothing else would fail if it were lost.
+#[test]
+#[ignore = "needs a test profile, so `--release` must skip it"]
+#[should_panic = "the invariant was checked"]
+fn invariants_are_checked_outside_their_own_crate() {
+    faultlab_support::invariant!(std::hint::black_box(false), "the invariant was checked");
+}
+
 /// Telemetry, the reference procedure and the dashboard must not be able to learn the hidden fault.
 #[test]
 fn on_call_observers_cannot_see_the_fault() {

@@ -239,6 +239,7 @@ fn modules_import_only_those_below_them() {
                         PROTOCOL_NEUTRAL.iter().any(|neutral| module.starts_with(neutral))
                             && !DESCRIPTIONS.contains(&item)
                     }
+                    ["faultlab_protocols", "workloads", ..] => *name == "faultlab::tui",
                     _ => false,
                 };
                 if is_wrong {

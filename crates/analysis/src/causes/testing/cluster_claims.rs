@@ -23,7 +23,7 @@ impl Claim<'_> {
             })
         };
         let cuts = |it: &P| match it {
-            P::Link { impairment: fate, .. } => fate.loss == Rate::ALWAYS,
+            P::Link { impairment, .. } => impairment.loss == Rate::ALWAYS,
             P::Omit { rate, .. } => *rate == Rate::ALWAYS,
             it => matches!(it, P::Lie { lie: Lie::Withhold { .. }, .. }),
         };
@@ -45,11 +45,11 @@ impl Claim<'_> {
             Impairment::Byzantine => has(&|it| matches!(it, P::Lie { .. })),
             Impairment::Slow => has(&|it| matches!(it, P::Service { .. })),
             Impairment::LosesMessages => has(&|it| match it {
-                P::Link { impairment: fate, .. } => fate.loss > Rate::NEVER,
+                P::Link { impairment, .. } => impairment.loss > Rate::NEVER,
                 it => matches!(it, P::Omit { .. }),
             }),
             Impairment::SlowLinks => {
-                has(&|it| matches!(it, P::Link { impairment: fate, .. } if fate.delay.is_some()))
+                has(&|it| matches!(it, P::Link { impairment, .. } if impairment.delay.is_some()))
             }
             Impairment::Gray => has(&|it| match it {
                 P::Gray { rate, .. } | P::Reject { rate, .. } => *rate > Rate::NEVER,
