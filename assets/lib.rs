@@ -1,5 +1,8 @@
 //! The built-in scenarios, incidents, talks, themes and tables, as text. Other crates read them.
 //!
+//! The main lists are [`SCENARIOS`], [`INCIDENTS`] and [`TALKS`]. Start with
+//! `scenarios/basics/steady.ron`.
+//!
 //! This folder is a crate so that its files are part of a package. Each item is a `static`, because
 //! every crate that used a `const` would hold its own copy of the text.
 

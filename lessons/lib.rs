@@ -1,5 +1,8 @@
 //! The built-in lessons and exercises, as text. `faultlab-course` reads and plays them.
 //!
+//! [`LESSONS`] lists them, and its first [`COURSE`] entries are the course. Start with
+//! `l01-fault-error-failure.ron`.
+//!
 //! This folder is a crate so that its files are part of a package.
 
 /// The built-in lessons in course order, as pairs of name and source text.

@@ -24,8 +24,8 @@ pub enum Start {
 #[derive(Clone, Debug, Default)]
 pub struct Options(StartupOptions);
 
-/// Runs the UI until the user quits. The caller must install `color_eyre` first, so that a panic is
-/// reported after the terminal has been restored.
+/// Runs the UI until the user quits. Install any panic hook, such as that of `color_eyre`, first. It
+/// is then called after the terminal has been restored.
 ///
 /// # Errors
 /// Fails on a terminal I/O error. If there is no terminal, prints one line to standard error and

@@ -4,7 +4,7 @@
 //!
 //! Data flows one way. The keymap turns a key into a command, and `app` applies it to the screen in
 //! front or to the `State`, which owns the `Session`. `app::draw` draws the state without modifying
-//! it. `terminal` contains the event loop and is the only module that reads the clock.
+//! it. `terminal` contains the event loop. Only it and `input` read the clock.
 //!
 //! Non-goals: file I/O and argument parsing, which the caller of `run` handles. Input reaches the
 //! simulation only through `Session::apply` and `Session::seek`.

@@ -5,7 +5,7 @@
 //! explanation (`w`) and the comparison (`=`) on the same finding. `lab_experiments` has the faults
 //! and comparisons that the lab suggests.
 //!
-//! Non-goals: changing the run, which is `lab`'s job, and confirming a cause (`causes`).
+//! Non-goals: changing the run (`faultlab_lab`), and confirming a cause (`causes`).
 
 pub mod lab_experiments;
 pub mod shots;

@@ -1,6 +1,6 @@
 //! The `Client` trait and its requests, responses, timers and reports.
 //!
-//! Client implementations are in `workloads`.
+//! Client implementations are in `faultlab_protocols::workloads`.
 //!
 //! A client is a state machine: it receives a `ClientEvent`, and writes its requests, timers and
 //! `ClientReport`s to a `ClientOutbox`. The property checkers read those reports. A health monitor
