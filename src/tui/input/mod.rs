@@ -22,7 +22,9 @@ pub mod keymap;
 mod line_editor;
 #[cfg(all(feature = "terminal", not(unix)))]
 mod non_unix;
+// Only Unix reads keys with this, but its tests run on every system.
 #[cfg(feature = "terminal")]
+#[cfg_attr(not(unix), allow(dead_code))]
 pub mod parser;
 #[cfg(feature = "terminal")]
 pub(crate) mod paste_detection;
