@@ -48,9 +48,9 @@ impl Claim<'_> {
                 P::Link { impairment, .. } => impairment.loss > Rate::NEVER,
                 it => matches!(it, P::Omit { .. }),
             }),
-            Impairment::SlowLinks => {
-                has(&|it| matches!(it, P::Link { impairment, .. } if impairment.delay.is_some()))
-            }
+            Impairment::SlowLinks => has(
+                &|fault| matches!(fault, P::Link { impairment, .. } if impairment.delay.is_some()),
+            ),
             Impairment::Gray => has(&|it| match it {
                 P::Gray { rate, .. } | P::Reject { rate, .. } => *rate > Rate::NEVER,
                 P::Link { from, to, .. } => {

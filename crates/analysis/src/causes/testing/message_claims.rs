@@ -114,7 +114,8 @@ impl Claim<'_> {
     pub(crate) fn bit_flips(&self, site: CorruptionSite) -> bool {
         self.is_at(self.node)
             && (self.record.what == EventKind::Corrupted { site }
-                || self.cites(|it| matches!(it, P::Corrupt { site: hit, .. } if *hit == site)))
+                || self
+                    .cites(|fault| matches!(fault, P::Corrupt { site: hit, .. } if *hit == site)))
     }
 
     pub(crate) fn attempt_has(&self, (fate, nodes): &(AttemptOutcome, BTreeSet<Address>)) -> bool {
