@@ -343,5 +343,5 @@ fn needs_tab(state: &State) -> bool {
         return true;
     }
     state.open_screen == OpenScreen::Lab
-        && state.lab.as_ref().is_some_and(|lab| lab.shows_detail_panes)
+        && state.lab.as_ref().is_some_and(|lab| lab.panes.are_shown)
 }

@@ -136,7 +136,8 @@ fn every_protocol_runs_and_shows_a_crash_in_each_view() {
             let lab = state.lab.as_mut().expect("it is open");
             lab.simulate_to(Instant(micros), u64::MAX);
             lab.refresh();
-            lab.snapshot
+            lab.run
+                .snapshot
                 .nodes
                 .iter()
                 .filter(|node| node.process_state == ProcessState::Down)

@@ -419,7 +419,7 @@ fn open_lab(args: &Args, session: Session, incident: Option<&'static Incident>) 
     });
     if let Some(lab) = &mut state.lab {
         lab.tell_briefly(args.brief);
-        lab.shows_detail_panes = args.panes;
+        lab.panes.are_shown = args.panes;
         lab.picture = args.picture();
     }
     state

@@ -22,7 +22,7 @@ const DIAGRAM: Pane = Pane::Grid;
 /// Moves the selection to the nearest selectable item on screen in `direction`. If there is none,
 /// up and down scroll the focused pane.
 pub(super) fn move_selection(state: &mut State, direction: Arrow) {
-    let is_on_timeline = state.lab.as_ref().is_some_and(|lab| lab.focus == Pane::Timeline);
+    let is_on_timeline = state.lab.as_ref().is_some_and(|lab| lab.panes.focus == Pane::Timeline);
     match direction {
         Arrow::Left if is_on_timeline => return app::perform(state, Command::PreviousMilestone),
         Arrow::Right if is_on_timeline => return app::perform(state, Command::NextMilestone),
@@ -56,7 +56,7 @@ const fn is_horizontal(direction: Arrow) -> bool {
 
 /// Returns whether an arrow key selects nodes in numeric order instead of by screen position.
 fn moves_by_number(lab: &Lab, direction: Arrow) -> bool {
-    if lab.shows_detail_panes {
+    if lab.panes.are_shown {
         return false;
     }
     // A lesson's diagrams lay nodes out in various ways.
@@ -71,13 +71,13 @@ fn moves_by_number(lab: &Lab, direction: Arrow) -> bool {
 
 /// Selects the previous or the next node, wrapping around at the ends.
 fn move_by_number(lab: &mut Lab, direction: Arrow) {
-    let count = lab.snapshot.nodes.len();
+    let count = lab.run.snapshot.nodes.len();
     let current = lab.target_node().map_or(0, Address::index);
     let next = match direction {
         Arrow::Left | Arrow::Up => (current + count - 1) % count,
         Arrow::Right | Arrow::Down => (current + 1) % count,
     };
-    lab.select(Selection::Member(lab.snapshot.nodes[next].address));
+    lab.select(Selection::Member(lab.run.snapshot.nodes[next].address));
 }
 
 /// Selects the nearest item in `direction`. If there is none, up and down scroll the focused pane.
@@ -86,7 +86,7 @@ fn move_by_position(lab: &mut Lab, hits: &[Hit], direction: Arrow) {
         return lab.select(next);
     }
     match direction {
-        Arrow::Up | Arrow::Down if lab.focus == Pane::Events && lab.event.is_some() => {
+        Arrow::Up | Arrow::Down if lab.panes.focus == Pane::Events && lab.run.event.is_some() => {
             lab.select_adjacent_record(direction == Arrow::Down);
         }
         Arrow::Up => lab.scroll_by(-1),
@@ -100,8 +100,8 @@ fn move_by_position(lab: &mut Lab, hits: &[Hit], direction: Arrow) {
 fn next_by_position(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Selection> {
     // The selection normally moves within the focused pane. Left and right mean nothing in a list,
     // so there they move between the nodes of the cluster diagram instead.
-    let pane = match lab.focus {
-        DIAGRAM | Pane::Chain => lab.focus,
+    let pane = match lab.panes.focus {
+        DIAGRAM | Pane::Chain => lab.panes.focus,
         _ if is_horizontal(direction) => DIAGRAM,
         other => other,
     };
@@ -122,7 +122,7 @@ fn next_by_position(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Selecti
 /// default fault target.
 fn diagram_highlight(lab: &Lab) -> Selection {
     let is_service_graph = lab.session().scenario().services().is_some();
-    match (lab.selection, lab.target_node()) {
+    match (lab.run.selection, lab.target_node()) {
         (Selection::Nothing, Some(target)) if is_service_graph => Selection::Member(target),
         (selection, _) => selection,
     }
@@ -132,7 +132,7 @@ fn diagram_highlight(lab: &Lab) -> Selection {
 /// right go to a caller or a dependency; up and down cycle through all services. Returns `None` if
 /// no such graph is shown.
 fn next_along_edges(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Address> {
-    if lab.shows_detail_panes || lab.shows_sequence_diagram() {
+    if lab.panes.are_shown || lab.shows_sequence_diagram() {
         return None;
     }
     let traffic = Flow::of(lab.session())?;
@@ -145,8 +145,8 @@ fn next_along_edges(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Address
 
     let focused = service_graph::focused_instance(
         lab.session(),
-        &lab.faults,
-        lab.selection,
+        &lab.run.faults,
+        lab.run.selection,
         lab.target_node(),
     )?;
     let current = traffic.layout.index_of(focused)?;

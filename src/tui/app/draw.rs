@@ -160,7 +160,7 @@ fn draw_run(
             return controls.buttons(context.theme, area);
         }
     }
-    if lab.shows_detail_panes || !overview::fits(area) {
+    if lab.panes.are_shown || !overview::fits(area) {
         return draw_details(state, lab, area, buf, drawn);
     }
     with_run_view(context, lab, |run, options| {
@@ -266,7 +266,7 @@ fn draw_details(
     drawn: &mut Drawn,
 ) -> Vec<KeySpot> {
     let class_rows =
-        failure_class_keys::rows(&state.keymap, &lab.faults, &state.theme, area.width - 2);
+        failure_class_keys::rows(&state.keymap, &lab.run.faults, &state.theme, area.width - 2);
     let bar_height = if area.height >= CLASS_BAR_HEIGHT_MIN { class_rows.len() as u16 } else { 0 };
     let (panes, _) = split_top(area, area.height - status_rows(state, area) - bar_height);
     draw_panes(&state.context(), lab, panes, buf, &mut drawn.hits);
@@ -286,13 +286,13 @@ fn draw_details(
 /// for the panes.
 fn draw_panes(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer, hits: &mut Vec<Hit>) {
     let shows_diagram =
-        !lab.zoomed && !lab.shows_detail_panes && area.height >= PORTRAIT_HEIGHT_MIN;
+        !lab.panes.is_zoomed && !lab.panes.are_shown && area.height >= PORTRAIT_HEIGHT_MIN;
     with_run_view(context, lab, |run, options| {
         if shows_diagram {
             return side_by_side::alone(&run, options, lab.picture, area, buf, hits);
         }
         let target = inspected_target(lab, options.target);
-        let zoomed = lab.zoomed.then_some(lab.focus);
+        let zoomed = lab.panes.is_zoomed.then_some(lab.panes.focus);
         let details = Details { run: &run, blames: lab.attribution.blames(), zoomed };
         details.draw(&ViewOptions { target, ..options.clone() }, area, buf, hits);
     });
@@ -301,9 +301,9 @@ fn draw_panes(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer, hi
 /// Without a selection, the inspector shows the leader, unless another node is the fault target.
 fn inspected_target(lab: &Lab, selection: Selection) -> Selection {
     if selection == Selection::Nothing
-        && lab.event.is_none()
+        && lab.run.event.is_none()
         && let Some(target) = lab.target_node()
-        && Some(target) != lab.leader()
+        && Some(target) != lab.run.leader()
     {
         return Selection::Member(target);
     }

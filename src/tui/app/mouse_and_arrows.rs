@@ -142,8 +142,8 @@ fn seek_to(state: &mut State, at: Position) {
     let Some(instant) = timeline::instant_at(lab.session(), axis, at.x) else { return };
     lab.seek(Seek::Time(instant));
     // In the overview, leave no event selected after the seek.
-    if !lab.shows_detail_panes {
-        lab.event = None;
+    if !lab.panes.are_shown {
+        lab.run.event = None;
     }
     lab.refresh();
 }

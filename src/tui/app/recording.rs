@@ -121,7 +121,7 @@ impl Camera {
         let Some(lab) = state.lab.as_deref_mut() else { return };
         let is_story = incident::is_shown(lab);
         let frame_us = if is_story { FRAME_US } else { self.set_pace(lab, from, to) };
-        lab.running = from < to;
+        lab.run.running = from < to;
         lab.limits.attribution_events = EXPORT_EVENTS_MAX;
 
         let stride = Span(to.since(from).0.div_ceil(FRAMES_OF_LONG_RUN)).max(STRIDE_MIN);
@@ -140,7 +140,7 @@ impl Camera {
             }
         }
 
-        let is_stopped = state.lab.as_ref().is_some_and(|lab| !lab.running);
+        let is_stopped = state.lab.as_ref().is_some_and(|lab| !lab.run.running);
         // A still picture has had no tick, so the reruns that mark the causes have not begun.
         if state.lab.as_ref().is_some_and(|lab| lab.attribution.is_busy()) {
             app::tick(state, 0, &mut || false);
@@ -159,7 +159,7 @@ impl Camera {
 
     /// Sets the speed at which a run plays between two times. Returns the microseconds per frame.
     fn set_pace(self, lab: &mut Lab, from: Instant, to: Instant) -> u64 {
-        let mut pace = lab.speed;
+        let mut pace = lab.run.speed;
         let is_slow = pace.fill(to.since(from));
         // A short recording of the overview keeps the lab's own pacing, which follows one topic,
         // such as an election, at a time. Any other recording plays at the speed just fitted to its
@@ -167,7 +167,7 @@ impl Camera {
         if is_slow && !self.is_picture_only && lab.follows_topic() {
             lab.limits.end = Some(to);
         } else {
-            lab.speed = pace;
+            lab.run.speed = pace;
         }
         if is_slow { SMOOTH_FRAME_US } else { FRAME_US }
     }
@@ -211,7 +211,7 @@ fn has_ended(state: &State, end: Instant, is_story: bool) -> bool {
     } else {
         lab.session().clock() >= end
     };
-    has_reached_end || !lab.running
+    has_reached_end || !lab.run.running
 }
 
 /// Returns how long a recording pauses at a stop: the time to read its text, or twice that for a

@@ -86,9 +86,9 @@ fn scroll_exercise_or_pane(state: &mut State, pane: Option<Pane>, rows: isize) {
 /// Moves the keyboard focus to `pane` if the detail panes are shown. In the overview, the focus
 /// stays on the diagram.
 pub(super) fn focus_pane(lab: &mut Lab, pane: Pane) {
-    if lab.shows_detail_panes && lab.focus != pane {
-        lab.focus = pane;
-        lab.scroll = 0;
+    if lab.panes.are_shown && lab.panes.focus != pane {
+        lab.panes.focus = pane;
+        lab.panes.scroll = 0;
     }
 }
 
@@ -136,10 +136,10 @@ pub(super) fn select_row(state: &mut State, rows: isize) -> bool {
         return false;
     }
 
-    let selected = events.iter().position(|event| Some(*event) == lab.event);
+    let selected = events.iter().position(|event| Some(*event) == lab.run.event);
     let is_up = rows < 0;
     let distance = rows.unsigned_abs();
-    lab.event = match selected {
+    lab.run.event = match selected {
         Some(index) if is_up => Some(events[index.saturating_sub(distance)]),
         Some(index) => events.get(index + distance).copied(),
         None if is_up => events.last().copied(),

@@ -275,14 +275,16 @@ impl State {
 
     fn open_run_paused(&mut self, session: Session, name: String) {
         let mut lab = Lab::new(session, name);
-        lab.running = false;
+        lab.run.running = false;
         self.open_run(lab);
     }
 
     /// Makes `lab` the open run and switches to its screen, closing any overlay.
     pub(crate) fn open_run(&mut self, mut lab: Lab) {
         // Remember which failure classes the user has already tried.
-        lab.earlier_classes = self.lab.as_deref().map_or_default(Lab::injected_classes);
+        if let Some(earlier) = &self.lab {
+            lab.remember_classes_of(earlier);
+        }
 
         // Pause a scripted run before its first action.
         lab.skip_script_setup();
@@ -373,7 +375,7 @@ impl State {
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is
     /// animated then, so a frame can spend longer on the computation.
     pub fn is_computing_while_paused(&self) -> bool {
-        let is_run_paused = self.shown_lab_ref().is_some_and(|lab| !lab.running);
+        let is_run_paused = self.shown_lab_ref().is_some_and(|lab| !lab.run.running);
         self.is_computing() || (is_run_paused && self.is_busy())
     }
 

@@ -99,9 +99,9 @@ fn overview_headline(lab: &Lab) -> String {
     let active = lab.session().active_findings();
     let run = RunView {
         session: lab.session(),
-        snapshot: &lab.snapshot,
+        snapshot: &lab.run.snapshot,
         active_findings: &active,
-        faults: &lab.faults,
+        faults: &lab.run.faults,
         chains: &lab.explanations,
     };
     Headline::read(&RunSummary::read(&run)).status
@@ -188,7 +188,7 @@ fn visit_stops(talk: &Talk, pace: KeyTiming, visit: &mut dyn FnMut(&mut State, T
 /// first. The next Page Down then skips to the pause.
 fn play_to_stop(state: &mut State, frame_us: u64) {
     while controllers::navigate_talk::is_playing_to_stop(state)
-        && state.lab.as_ref().is_some_and(|lab| lab.running)
+        && state.lab.as_ref().is_some_and(|lab| lab.run.running)
     {
         app::tick(state, frame_us, &mut || false);
     }
@@ -199,7 +199,7 @@ fn is_paused_at(state: &State, stop: TalkPosition) -> bool {
     let (Some(presenter), Some(lab)) = (state.presenter.as_deref(), &state.lab) else {
         return false;
     };
-    let is_moving = lab.running || presenter.is_animating();
+    let is_moving = lab.run.running || presenter.is_animating();
     let is_covered = presenter.is_blank || state.overlay.is_some();
     presenter.stop == stop && !is_moving && !is_covered && presenter.is_on_script(lab)
 }

@@ -142,7 +142,7 @@ fn screen_buttons(state: &State) -> Vec<Button> {
             offered_buttons(&context, &run_offers::of_incident(lab))
         }
         Front::Exercise(lab, exercise) => exercise_buttons(state, lab, exercise),
-        Front::Lab(lab) if lab.shows_detail_panes => {
+        Front::Lab(lab) if lab.panes.are_shown => {
             let pane_buttons = offered_buttons(&context, &run_offers::of_details(lab));
             injectable_classes(state).chain(pane_buttons).collect()
         }

@@ -19,7 +19,7 @@ const DETAIL_ROWS: u16 = 10;
 /// Draws the list of mechanisms with their on/off states, and the description of the selected one.
 pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut Buffer) {
     let Some(lab) = context.lab else { return };
-    let switches = &lab.snapshot.switches;
+    let switches = &lab.run.snapshot.switches;
     // Three more rows are needed: two for the border, and one for the scroll hint below the list.
     let height = (switches.len() as u16 + DETAIL_ROWS + 3).min(area.height);
     let inner = draw_centred_box(context.theme, area, WIDTH_MAX, height, " Mechanisms ", buf);
@@ -84,8 +84,9 @@ mod tests {
         let mut switches = Vec::new();
         for entry in builtin::clusters() {
             let session = Session::new(Scenario::plain("t", (entry.make)(), 4), 1);
-            switches
-                .extend(Lab::new(session, String::new()).snapshot.switches.iter().map(|it| it.0));
+            switches.extend(
+                Lab::new(session, String::new()).run.snapshot.switches.iter().map(|it| it.0),
+            );
         }
         assert!(switches.contains(&"cooperative"));
         switches.retain(|it| {

@@ -88,7 +88,7 @@ impl LessonScreen {
 
     fn open_lab(&self, context: &Context<'_>) -> Vec<Request> {
         let mut lab = Lab::new(self.lesson().session().clone(), self.player.lesson.title.clone());
-        lab.running = false;
+        lab.run.running = false;
         if let Some(sample) = self.lesson().turn().picture().sample() {
             lab.show_sample(sample);
         }

@@ -24,7 +24,7 @@ pub(super) fn min_height(
         Picture::Taxonomy => taxonomy::overview_height(width),
         Picture::Hierarchy => lesson_figures::HIERARCHY_HEIGHT,
         Picture::Tolerance => lesson_figures::TOLERANCE_HEIGHT,
-        _ if incident::is_shown(lab) || lab.shows_detail_panes => incident::ROWS_MIN,
+        _ if incident::is_shown(lab) || lab.panes.are_shown => incident::ROWS_MIN,
         _ => with_run_view(context, lab, |run, options| {
             choose_overview::with_figure(lab, exercise, run, |figure| {
                 figure.min_height(options, width)
@@ -52,7 +52,7 @@ pub(super) fn draw(
             lesson_figures::draw_tolerance(context.theme, &hidden_cells, area, buf);
         }
         _ if incident::is_shown(lab) => draw_incident(context, lab, area, buf),
-        _ if lab.shows_detail_panes => with_run_view(context, lab, |run, options| {
+        _ if lab.panes.are_shown => with_run_view(context, lab, |run, options| {
             details::draw(&run, options, area, buf, hits);
         }),
         _ => with_run_view(context, lab, |run, options| {

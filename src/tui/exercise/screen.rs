@@ -115,7 +115,7 @@ pub(in crate::tui) fn draw_step(
 
         // Move the text up to the figure's last drawn row, but not while the run plays: the drawn
         // height changes then, and the text would jump with it.
-        let used_height = if lab.running { figure.height } else { used_rows(figure, canvas) };
+        let used_height = if lab.run.running { figure.height } else { used_rows(figure, canvas) };
         let (_, below_figure) = split_top(free_area, used_height + figure_gap);
         let hidden_rows = draw_scrolled(context, exercise, &beneath, below_figure, canvas, drawn);
         Fit { hidden_rows, figure }
@@ -201,7 +201,7 @@ fn draw_keys(
     }
 
     let class_rows =
-        failure_class_keys::rows(context.keymap, &lab.faults, context.theme, area.width);
+        failure_class_keys::rows(context.keymap, &lab.run.faults, context.theme, area.width);
     context.draw_keys(&class_rows, above_footer, buf, drawn)
 }
 

@@ -244,7 +244,7 @@ pub(super) fn key_hints(
     let mut optional = Vec::new();
 
     let may_inject = exercise.locked().is_none();
-    if may_inject && lab.snapshot.nodes.len() > 1 {
+    if may_inject && lab.run.snapshot.nodes.len() > 1 {
         let target = lab.target_node().map_or_default(|node| format!(" ({node})"));
         let label = context.theme.substitute_names(format!("target{target}")).into_owned();
         needed.push((context.hints().hint(&LEFT_RIGHT), label));
@@ -262,7 +262,7 @@ pub(super) fn key_hints(
     let run = Command::Run;
     match attempt.phase {
         Phase::Choosing => {}
-        Phase::Playing => needed.push(hint(run, if lab.running { "pause" } else { "run" })),
+        Phase::Playing => needed.push(hint(run, if lab.run.running { "pause" } else { "run" })),
         Phase::Unfinished => optional.push(hint(run, "replay")),
         Phase::Missed | Phase::Reached => needed.push(hint(run, "replay")),
     }

@@ -43,8 +43,8 @@ impl Showcase {
 
         // Playback has a fixed set of speeds. Step down through them until `SLOWDOWN` ms of real
         // time simulate at most 1 ms. `within` converts real microseconds to simulated ones.
-        while lab.speed.within(SLOWDOWN * 1_000) > Span(1_000) {
-            let has_slowed = lab.speed.slower();
+        while lab.run.speed.within(SLOWDOWN * 1_000) > Span(1_000) {
+            let has_slowed = lab.run.speed.slower();
             if !has_slowed {
                 break;
             }
@@ -53,13 +53,13 @@ impl Showcase {
     }
 
     pub(crate) fn is_playing(&self) -> bool {
-        self.lab.running
+        self.lab.run.running
     }
 
     /// Lets the cluster run for another `AWAKE_US`.
     pub(crate) fn wake(&mut self) {
         self.awake_us = AWAKE_US;
-        self.lab.running = !self.lab.is_over();
+        self.lab.run.running = !self.lab.run.is_over();
     }
 
     /// Advances the run by `real_us` of real time, or until `out_of_time` says that a frame is due.
@@ -67,7 +67,7 @@ impl Showcase {
         self.lab.tick(real_us, out_of_time);
         self.awake_us = self.awake_us.saturating_sub(real_us.max(TICK_US_MIN));
         if self.awake_us == 0 {
-            self.lab.running = false;
+            self.lab.run.running = false;
         }
     }
 

@@ -190,7 +190,7 @@ fn handle_playback_action(lab: &mut Lab, snapshot: &Snapshot, action: Command) -
         // The lab will make one of the incident's repairs, so skip the catch-up below.
         Command::Heal | Command::HealAll if lab.heals_by_repair() => Handled::No,
         Command::Share => {
-            lab.running = false;
+            lab.run.running = false;
             if lab.catch_up_with_story() {
                 return Handled::No;
             }
@@ -229,7 +229,7 @@ fn toggle_page(lab: &mut Lab, page: Page) {
     let Some(player) = lab.incident.shown_mut() else { return };
     player.open(if player.page == page { Page::Cascade } else { page });
     if lab.user_controls_time() && page != Page::Chart {
-        lab.running = false;
+        lab.run.running = false;
     }
 }
 
@@ -300,14 +300,14 @@ fn cycle_target(lab: &mut Lab, action: Command) -> Option<String> {
     let names = Names::of(scenario);
     let targets = scenario.first_instances();
 
-    let current = targets.iter().position(|node| Selection::Member(*node) == lab.selection);
+    let current = targets.iter().position(|node| Selection::Member(*node) == lab.run.selection);
     let index = match current {
         None => 0,
         Some(current) if action == Command::NextPane => (current + 1) % targets.len(),
         Some(current) => (current + targets.len() - 1) % targets.len(),
     };
     let node = *targets.get(index)?;
-    lab.selection = Selection::Member(node);
+    lab.run.selection = Selection::Member(node);
     Some(format!("The keys 1 to 9 now inject faults into {}.", names.name(node)?))
 }
 
@@ -327,7 +327,7 @@ fn seek_target(lab: &Lab, action: Command) -> Option<SeekTarget> {
 }
 
 fn start_seek(lab: &mut Lab, target: SeekTarget) {
-    lab.running = false;
+    lab.run.running = false;
     if let Some(player) = lab.incident.shown_mut() {
         player.pending_seek = Some(target);
     }

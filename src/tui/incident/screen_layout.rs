@@ -257,7 +257,8 @@ pub(in crate::tui) fn draw(
         return false;
     }
     let Some(player) = lab.incident.shown() else { return false };
-    let view = View { hides_status: talk_page.is_some() && !lab.running, ..View::of(player, lab) };
+    let view =
+        View { hides_status: talk_page.is_some() && !lab.run.running, ..View::of(player, lab) };
 
     let area = area.inner(Margin::new(1, 0));
     let (header, below_header) = split_top(area, 1);

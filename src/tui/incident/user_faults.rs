@@ -22,7 +22,7 @@ pub(super) struct UserFault {
 pub(super) fn list(lab: &Lab) -> Vec<UserFault> {
     let session = lab.session();
     let mut user_faults = Vec::new();
-    for (fault, status) in &lab.faults {
+    for (fault, status) in &lab.run.faults {
         if fault.origin != Origin::User {
             continue;
         }

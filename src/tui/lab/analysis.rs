@@ -36,7 +36,7 @@ impl Lab {
             return;
         }
         let chain = self.explanations.iter().find(|chain| chain.finding.same(finding));
-        self.remedy_search = chain.and_then(|chain| RemedySearch::begin(&self.session, chain));
+        self.remedy_search = chain.and_then(|chain| RemedySearch::begin(&self.run.session, chain));
     }
 
     /// Returns whether the run has no failure, or the latest explanation of it blames no fault.
@@ -56,7 +56,7 @@ impl Lab {
         // reruns.
         while self.attribution.is_busy() && self.limits.attribution_events >= ATTRIBUTION_SLICE {
             self.limits.attribution_events -= ATTRIBUTION_SLICE;
-            self.attribution.work(&self.session, ATTRIBUTION_SLICE);
+            self.attribution.work(&self.run.session, ATTRIBUTION_SLICE);
             if out_of_time() {
                 break;
             }
@@ -99,7 +99,7 @@ impl Lab {
             return;
         }
         loop {
-            let is_done = search.work(&self.session, &self.explanations, ANALYSIS_SLICE);
+            let is_done = search.work(&self.run.session, &self.explanations, ANALYSIS_SLICE);
             if is_done || out_of_time() {
                 break;
             }
@@ -125,8 +125,8 @@ impl Lab {
             .briefs
             .retain(|brief| older_chains.iter().any(|chain| chain.finding == brief.finding));
 
-        let brief = analysis.brief(&self.session);
-        self.why.briefs.push(Explained::new(&self.session, finding.clone(), brief));
+        let brief = analysis.brief(&self.run.session);
+        self.why.briefs.push(Explained::new(&self.run.session, finding.clone(), brief));
     }
 
     /// Follows the complete analysis of `finding` with another analysis, or the search for a fix.
@@ -138,7 +138,7 @@ impl Lab {
             && unexplained.contains(&question.finding)
         {
             self.explanations[0].failures.retain(|failure| !unexplained.contains(failure));
-            self.analysis = Some(CauseAnalysis::of_rest(&self.session, &unexplained));
+            self.analysis = Some(CauseAnalysis::of_rest(&self.run.session, &unexplained));
             return;
         }
 
@@ -152,7 +152,7 @@ impl Lab {
 
     /// Returns whether the cached explanations were made for the run's current time and history.
     pub(in crate::tui) fn is_explained_here(&self) -> bool {
-        self.why.moment == Some((self.session.clock(), self.session.digest()))
+        self.why.moment == Some((self.run.session.clock(), self.run.session.digest()))
     }
 
     /// Drops the explanations of any other moment. Their counts, and even their causes, may have
@@ -161,7 +161,7 @@ impl Lab {
         if self.is_explained_here() {
             return;
         }
-        self.why.moment = Some((self.session.clock(), self.session.digest()));
+        self.why.moment = Some((self.run.session.clock(), self.run.session.digest()));
         self.why.briefs.clear();
         self.explanations.clear();
         self.cancel_analysis();

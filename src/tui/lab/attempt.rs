@@ -134,7 +134,7 @@ impl Lab {
 
     /// Returns the run to the end of the attempt, if the learner has stepped back.
     pub(crate) fn return_to_result(&mut self) {
-        if self.session.in_past() {
+        if self.run.session.in_past() {
             self.skip_to_result();
         }
     }
@@ -159,7 +159,7 @@ impl Lab {
         exercise.tutor.disable_lookahead_and_replacement();
         let is_solved = exercise.tutor().is_closed();
         if !exercise.is_first_task() {
-            self.session.name_as_in_lab();
+            self.run.session.name_as_in_lab();
         }
 
         self.pacing = Pacing::default();
@@ -182,8 +182,8 @@ impl Lab {
         }
         let Some(previous) = exercise.attempt.take() else { return };
 
-        let lookahead = exercise.tutor().lookahead(&self.session);
-        let acted_at = self.session.commands().last().map_or(Instant::ZERO, |(at, _)| *at);
+        let lookahead = exercise.tutor().lookahead(&self.run.session);
+        let acted_at = self.run.session.commands().last().map_or(Instant::ZERO, |(at, _)| *at);
         exercise.attempt = Some(Attempt {
             phase: Phase::Playing,
             step: previous.step,
@@ -192,8 +192,8 @@ impl Lab {
             frames: previous.frames,
             ..Attempt::default()
         });
-        self.running = true;
-        self.event = None;
+        self.run.running = true;
+        self.run.event = None;
     }
 
     /// Plays the attempt again, from just before the learner's latest command.
@@ -209,8 +209,8 @@ impl Lab {
             self.seek(Seek::Time(start));
             self.pacing = Pacing::default();
         }
-        self.running = true;
-        self.event = None;
+        self.run.running = true;
+        self.run.event = None;
         self.refresh();
     }
 
@@ -223,7 +223,7 @@ impl Lab {
         let Some((task_index, _)) = exercise.course_task() else { return };
 
         let start = exercise.tutor().start_of_step(task_index);
-        let frames = course_task::first_frames(&self.session, start);
+        let frames = course_task::first_frames(&self.run.session, start);
         if let Some(attempt) = self.attempt_mut() {
             attempt.frames = frames;
         }
@@ -290,12 +290,12 @@ impl Lab {
         }
         let is_overdue = attempt.is_cut_short()
             || self.narration_of_attempt().is_some_and(Narration::has_verdict);
-        is_overdue && !self.speed.is_fixed()
+        is_overdue && !self.run.speed.is_fixed()
     }
 
     /// Returns how far a tick must go for the attempt to reach its end within `HURRY_US`.
     pub(super) fn pace_by_attempt(&mut self, real_us: u64) -> Stride {
-        let now = self.session.clock();
+        let now = self.run.session.clock();
         let remaining = self.attempt_end().map_or(Span::ZERO, |end| end.since(now));
         let Some(attempt) = self.attempt_mut() else { return Stride::default() };
         let real_us_left = HURRY_US.saturating_sub(attempt.hurried_us).max(real_us).max(1);
@@ -303,7 +303,7 @@ impl Lab {
 
         if remaining > Span::ZERO {
             self.leave_shots();
-            self.speed.catch_up(remaining, real_us_left);
+            self.run.speed.catch_up(remaining, real_us_left);
         }
         // Spread the remaining simulated time evenly over the real time that is left.
         let share_of_tick = Span((remaining.0 * real_us).div_ceil(real_us_left));
@@ -336,7 +336,7 @@ impl Lab {
         if self.awaits_verdict(attempt) {
             return false;
         }
-        self.attempt_end().is_some_and(|end| self.session.clock() >= end)
+        self.attempt_end().is_some_and(|end| self.run.session.clock() >= end)
     }
 
     /// Returns whether the attempt is being narrated in full, and the verdict is still to come.
@@ -358,7 +358,7 @@ impl Lab {
             Some(Outlook::Reaches(goal_time)) => goal_time,
             // Gossip and failure detectors usually wait longer for a verdict. After a miss, use the
             // short period, because the long wait would flatten the chart.
-            Some(Outlook::Misses(_)) if self.session.facts().acts_over_seconds => {
+            Some(Outlook::Misses(_)) if self.run.session.facts().acts_over_seconds => {
                 attempt.acted_at + VERDICT_PERIOD
             }
             _ => return,
@@ -370,7 +370,7 @@ impl Lab {
     pub(super) fn skip_to_result(&mut self) {
         let acted_at = self.attempt().map_or(Instant::ZERO, |attempt| attempt.acted_at);
         // A replay starts just before the latest fault, so first advance to the fault.
-        if self.session.clock() < acted_at {
+        if self.run.session.clock() < acted_at {
             self.advance_slice(acted_at, u64::MAX);
             self.refresh();
         }
@@ -383,7 +383,7 @@ impl Lab {
 
     fn run_to_attempt_end(&mut self) {
         let Some(end) = self.attempt_end() else { return };
-        if end <= self.session.clock() {
+        if end <= self.run.session.clock() {
             return;
         }
         // The tutor stops once, at the goal, so it may take a second call to reach the end.
@@ -396,17 +396,17 @@ impl Lab {
     fn conclude_attempt(&mut self) {
         let effect = self.effect_of_attempt();
         let Some(exercise) = self.exercise.as_deref_mut() else { return };
-        exercise.tutor.judge(&self.session);
+        exercise.tutor.judge(&self.run.session);
 
         let tutor = exercise.tutor();
         let phase = if tutor.is_closed() {
             Phase::Reached
-        } else if tutor.faults_left(&self.session) == Some(0) {
+        } else if tutor.faults_left(&self.run.session) == Some(0) {
             Phase::Missed
         } else {
             Phase::Unfinished
         };
-        let unmet_now = tutor.unmet_parts(&self.session);
+        let unmet_now = tutor.unmet_parts(&self.run.session);
 
         let Some(attempt) = &mut exercise.attempt else { return };
         attempt.phase = phase;
@@ -417,10 +417,10 @@ impl Lab {
         };
         if phase == Phase::Missed {
             // The result quotes the first hint.
-            exercise.show_hints(&mut self.session, 1);
+            exercise.show_hints(&mut self.run.session, 1);
         }
 
-        self.running = false;
+        self.run.running = false;
         self.pacing.narrator.conclude();
         self.refresh();
     }

@@ -13,7 +13,6 @@ use faultlab_course::lessons::format::Task;
 use faultlab_course::lessons::page_content::{Block, Offer, Reply};
 use faultlab_course::lessons::{Input, Predicate};
 use faultlab_lab::Session;
-use faultlab_lab::assessment::Assessment;
 use faultlab_protocols::faults;
 use faultlab_protocols::oracles::display_names;
 use faultlab_protocols::oracles::errors::atomic_commit::in_doubt;
@@ -92,7 +91,7 @@ fn offer(input: Input, key: &str, label: &'static str) -> Offer {
 impl Lab {
     /// Says how far the latest fault has got on the way to a failure.
     pub(super) fn effect_of_attempt(&self) -> String {
-        let run = Assessment::with_scene(&self.session, &self.snapshot);
+        let run = self.run.assessment();
         let Some(latest) = run.faults.last() else { return String::new() };
         // The first task comes before terms such as error and failure are taught.
         if self.controlling_exercise().is_some_and(ExerciseController::is_first_task) {
@@ -106,7 +105,7 @@ impl Lab {
             let size = description.details.into_iter().next().unwrap_or(description.name);
             format!("led to a failure ({size})")
         } else if let Some(containment) = Containment::of(&run, self.subject().steps()) {
-            format!("was contained {}", wording::containment(&self.session, &containment))
+            format!("was contained {}", wording::containment(&self.run.session, &containment))
         } else if let Some(error) = run.error().cloned().or_else(|| run.direct_error()) {
             format!("led only to an error ({})", assessment_text::error(&run, &error).name)
         } else {

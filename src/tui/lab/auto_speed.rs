@@ -46,13 +46,14 @@ pub(crate) fn read(lab: &Lab) -> RecommendedSpeed {
     if let Some(reason) = recent_slow_reason(lab) {
         return RecommendedSpeed::Slow(reason);
     }
-    if is_electing(&lab.snapshot) {
+    if is_electing(&lab.run.snapshot) {
         return RecommendedSpeed::Slow("an election");
     }
 
     // A protocol whose nodes are all equals never has a leader, so it is not waiting for one.
-    let lacks_leader = lab.leader().is_none() && !event_glyphs::are_equals(&lab.snapshot.nodes);
-    if lacks_leader && are_nodes_silent(&lab.snapshot) {
+    let lacks_leader =
+        lab.run.leader().is_none() && !event_glyphs::are_equals(&lab.run.snapshot.nodes);
+    if lacks_leader && are_nodes_silent(&lab.run.snapshot) {
         RecommendedSpeed::Hurry
     } else {
         RecommendedSpeed::Steady
@@ -61,8 +62,9 @@ pub(crate) fn read(lab: &Lab) -> RecommendedSpeed {
 
 /// Returns the reason of the oldest recent milestone that slows playback down.
 fn recent_slow_reason(lab: &Lab) -> Option<&'static str> {
-    let now = lab.snapshot.now;
-    lab.past_milestones()
+    let now = lab.run.snapshot.now;
+    lab.run
+        .past_milestones()
         .take(MILESTONES_MAX)
         .take_while(|milestone| now.since(milestone.at) <= SLOW_PERIOD)
         .filter_map(|milestone| slow_reason(milestone, now))
@@ -99,19 +101,19 @@ fn are_nodes_silent(scene: &WorldSnapshot) -> bool {
 /// Returns whether the cluster is starting up: it has clients, has served no request yet and has no
 /// faults.
 pub(super) fn is_starting_up(lab: &Lab) -> bool {
-    let has_served = || lab.session.oracles().truth().history().recent().next().is_some();
-    let is_early = lab.snapshot.now < STARTUP_END && lab.snapshot.clients > 0;
-    is_early && lab.faults.is_empty() && !lab.is_in_exercise() && !has_served()
+    let has_served = || lab.run.session.oracles().truth().history().recent().next().is_some();
+    let is_early = lab.run.snapshot.now < STARTUP_END && lab.run.snapshot.clients > 0;
+    is_early && lab.run.faults.is_empty() && !lab.is_in_exercise() && !has_served()
 }
 
 impl Lab {
     /// Runs until the cluster has started up, so that even a key pressed at once finds it working.
     pub(crate) fn skip_to_first_response(&mut self) {
         while is_starting_up(self) {
-            let before = self.session.clock();
-            self.session.advance_to(before + Span::millis(10), u64::MAX);
+            let before = self.run.session.clock();
+            self.run.session.advance_to(before + Span::millis(10), u64::MAX);
             self.refresh();
-            if self.session.clock() == before {
+            if self.run.session.clock() == before {
                 break;
             }
         }
@@ -130,7 +132,7 @@ mod tests {
     fn time_is_slow_around_a_fault_and_an_election_and_hurries_between_them() {
         let mut lab = Lab::new(Session::new(first_run(), 1), "run".to_owned());
         let go = |lab: &mut Lab, millis: u64| {
-            lab.session.advance_to(lab.session.clock() + Span::millis(millis), u64::MAX);
+            lab.run.session.advance_to(lab.run.session.clock() + Span::millis(millis), u64::MAX);
             lab.refresh();
         };
         go(&mut lab, 1_000);

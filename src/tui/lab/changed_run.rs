@@ -85,7 +85,7 @@ impl Lab {
         self.compared.this_run_names = description.unchanged_run_names;
         self.compared.other_names = vec![long_name, short_name];
         self.compared.dial = Dial::of(text);
-        self.shows_detail_panes = false;
+        self.panes.are_shown = false;
         Some(())
     }
 
@@ -93,7 +93,7 @@ impl Lab {
     pub(crate) fn changed_incident(&self, settings: &Settings, text: &str) -> Option<Lab> {
         let old_player = self.incident.shown()?;
         let change = Change::Setting(text.to_owned());
-        let session = change.start(&for_rerun(&self.session), None, self.session.seed())?;
+        let session = change.start(&for_rerun(&self.run.session), None, self.run.session.seed())?;
 
         let mut description = Description::of(settings, text).new_settings;
         if let Ok((_, value)) = overrides::parts(text)
@@ -143,7 +143,7 @@ impl Lab {
     /// any injected after the search for the fix.
     pub(crate) fn with_best_fix(&self) -> Option<(Lab, &Change)> {
         let fix = self.remedy_search.as_ref()?.best.as_ref()?;
-        let original = &self.session;
+        let original = &self.run.session;
         let mut session =
             fix.start(&for_rerun(original), original.custom_protocol(), original.seed())?;
 
@@ -157,7 +157,7 @@ impl Lab {
         }
 
         let mut lab = Lab::new(session, self.name.clone());
-        lab.running = !lab.is_in_manual_mode();
+        lab.run.running = !lab.is_in_manual_mode();
         lab.lineage.scenario = self.changed_scenario_for_restart(fix);
         // Unless a script or the user drives the run, skip ahead to just before the blamed fault.
         if !original.scenario().is_scripted()
@@ -165,8 +165,8 @@ impl Lab {
             && let Some(cause) = self.first_cause()
         {
             let before_cause = Instant(cause.at.0.saturating_sub(LEAD_BEFORE_CAUSE.0));
-            if before_cause > lab.session.clock() {
-                lab.jump = Some(before_cause);
+            if before_cause > lab.run.session.clock() {
+                lab.run.jump = Some(before_cause);
             }
         }
         Some((lab, fix))
@@ -175,7 +175,7 @@ impl Lab {
     /// Returns the earliest of the faults that the latest explanation blames.
     fn first_cause(&self) -> Option<&Fault> {
         let blamed = &self.explanations.first()?.faults;
-        let faults = self.faults.iter().map(|(fault, _)| fault);
+        let faults = self.run.faults.iter().map(|(fault, _)| fault);
         faults
             .filter(|fault| blamed.iter().any(|cause| cause.fault == fault.id))
             .min_by_key(|fault| fault.at)
@@ -210,10 +210,10 @@ impl Lab {
         let comparison = self.comparison.as_deref()?;
         let change = self.compared.change.as_ref()?;
         let mut session = comparison.session().clone();
-        session.advance_to(self.session.clock(), u64::MAX);
+        session.advance_to(self.run.session.clock(), u64::MAX);
 
         let mut lab = Lab::new(session, self.name.clone());
-        lab.running = self.running;
+        lab.run.running = self.run.running;
         lab.lineage.scenario = self.changed_scenario_for_restart(change);
         Some((lab, comparison.name.clone()))
     }
@@ -225,9 +225,9 @@ impl Lab {
 
     /// Keeps the run that this one has replaced.
     pub(crate) fn keep_earlier(&mut self, mut earlier: Box<Lab>) {
-        self.earlier_classes = earlier.injected_classes();
+        self.remember_classes_of(&earlier);
         earlier.close_comparison();
-        earlier.running = false;
+        earlier.run.running = false;
         self.lineage.earlier = Some(earlier);
     }
 
@@ -249,6 +249,6 @@ impl Lab {
     }
 
     pub(crate) fn scenario_for_restart(&self) -> &Scenario {
-        self.lineage.scenario.as_deref().unwrap_or(self.session.scenario())
+        self.lineage.scenario.as_deref().unwrap_or(self.run.session.scenario())
     }
 }

@@ -50,13 +50,13 @@ impl Lab {
     pub(crate) fn cycle_viewpoint(&mut self) {
         self.viewpoint = match self.viewpoint {
             None => Some(Viewpoint::Node),
-            Some(Viewpoint::Node) if self.snapshot.clients > 0 => Some(Viewpoint::Client),
-            Some(Viewpoint::Node | Viewpoint::Client) if self.snapshot.monitors > 0 => {
+            Some(Viewpoint::Node) if self.run.snapshot.clients > 0 => Some(Viewpoint::Client),
+            Some(Viewpoint::Node | Viewpoint::Client) if self.run.snapshot.monitors > 0 => {
                 Some(Viewpoint::Monitor)
             }
             _ => None,
         };
-        self.shows_detail_panes = false;
+        self.panes.are_shown = false;
     }
 
     /// Returns whether the view of service levels (success rate, latency and SLO) can be opened. It
@@ -72,7 +72,7 @@ impl Lab {
     /// Returns whether the cluster diagram of this run alone is shown, in its true state.
     pub(crate) fn shows_only_overview(&self) -> bool {
         let is_alone = !self.is_comparing() && self.viewpoint.is_none();
-        is_alone && !self.shows_detail_panes && self.picture == overview::Picture::Cluster
+        is_alone && !self.panes.are_shown && self.picture == overview::Picture::Cluster
     }
 
     pub(crate) fn show_overview(&mut self) {
@@ -80,11 +80,11 @@ impl Lab {
         self.viewpoint = None;
         self.picture = overview::Picture::Cluster;
 
-        self.shows_detail_panes = false;
-        self.zoomed = false;
-        self.is_inspecting = false;
-        self.focus = Pane::Grid;
-        self.event = None;
+        self.panes.are_shown = false;
+        self.panes.is_zoomed = false;
+        self.panes.is_inspecting = false;
+        self.panes.focus = Pane::Grid;
+        self.run.event = None;
     }
 
     /// Summarises the run as the overview shows it.
@@ -95,9 +95,9 @@ impl Lab {
             return summary;
         }
 
-        let selected_event = if self.running { None } else { self.event };
+        let selected_event = if self.run.running { None } else { self.run.event };
         let focus = &self.pacing.follower.focus;
-        let mut summary = RunSummary::focused(run, focus, selected_event, self.running);
+        let mut summary = RunSummary::focused(run, focus, selected_event, self.run.running);
         summary.narration = self.pacing.narrator.narration.as_ref();
         summary.pending_repair = self.pacing.narrator.pending_repair();
         summary.subject = self.subject_of(&summary.assessment, summary.topic);
@@ -115,13 +115,13 @@ impl Lab {
     }
 
     pub(super) fn with_summary<T>(&self, read: impl FnOnce(RunSummary<'_>) -> T) -> T {
-        let session = &self.session;
+        let session = &self.run.session;
         let active_findings = &session.active_findings();
         let run = RunView {
             session,
-            snapshot: &self.snapshot,
+            snapshot: &self.run.snapshot,
             active_findings,
-            faults: &self.faults,
+            faults: &self.run.faults,
             chains: &[],
         };
         read(self.summary(&run))

@@ -49,18 +49,19 @@ impl Lab {
         if self.incident.shown().is_some() {
             return if is_guided { ClockOwner::GuidedIncident } else { ClockOwner::IncidentStory };
         }
-        if is_guided || self.speed.is_timed() {
+        if is_guided || self.run.speed.is_timed() {
             return ClockOwner::Guide;
         }
 
         // Start-up is normally hurried through. But a protocol that decides only once does so while
         // the cluster starts, so there it has to be shown.
-        let is_starting = auto_speed::is_starting_up(self) && !self.session.facts().decides_once;
+        let is_starting =
+            auto_speed::is_starting_up(self) && !self.run.session.facts().decides_once;
         if self.is_attempt_hurrying() {
             ClockOwner::Attempt
         } else if is_starting || !self.follows_topic() {
             ClockOwner::Speed
-        } else if self.is_narrating() && !self.speed.is_fixed_above_real_time() {
+        } else if self.is_narrating() && !self.run.speed.is_fixed_above_real_time() {
             ClockOwner::Narrator
         } else {
             ClockOwner::Follower
@@ -76,11 +77,11 @@ impl Lab {
             self.play_story(real_us);
         }
         self.work_on_incident(out_of_time);
-        if self.jump.is_some() {
+        if self.run.jump.is_some() {
             self.continue_jump(out_of_time);
         }
         self.catch_up_comparison(out_of_time);
-        if !self.running || self.waits_for_other() {
+        if !self.run.running || self.waits_for_other() {
             return;
         }
 
@@ -91,7 +92,7 @@ impl Lab {
             ClockOwner::IncidentStory => return,
             ClockOwner::GuidedIncident => self.pace_by_incident(),
             ClockOwner::Guide => {
-                self.speed.follow(auto_speed::read(self));
+                self.run.speed.follow(auto_speed::read(self));
                 Stride::default()
             }
             ClockOwner::Attempt => self.pace_by_attempt(real_us),
@@ -108,16 +109,16 @@ impl Lab {
     /// Brings the comparison run, if any, towards this run's clock.
     fn catch_up_comparison(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         let Some(comparison) = self.comparison.as_deref_mut() else { return };
-        comparison.follow(&self.session, out_of_time);
+        comparison.follow(&self.run.session, out_of_time);
         let other_clock = comparison.session().clock();
-        self.compared.is_catching_up = other_clock + CATCH_UP_LAG < self.snapshot.now;
+        self.compared.is_catching_up = other_clock + CATCH_UP_LAG < self.run.snapshot.now;
         self.judge_comparison();
     }
 
     fn pace_by_incident(&mut self) -> Stride {
         let Some(player) = self.incident.shown() else { return Stride::default() };
-        self.speed.follow_incident(player.event_proximity(&self.session));
-        let end = player.incident.end().max(self.session.clock());
+        self.run.speed.follow_incident(player.event_proximity(&self.run.session));
+        let end = player.incident.end().max(self.run.session.clock());
         Stride { target: None, limit: Some(end) }
     }
 
@@ -127,7 +128,7 @@ impl Lab {
         real_us: u64,
         out_of_time: &mut dyn FnMut() -> bool,
     ) {
-        let start = self.session.clock();
+        let start = self.run.session.clock();
         let wanted = self.stride_target(stride, real_us);
         let target = self.next_pause().map_or(wanted, |pause| pause.min(wanted));
 
@@ -135,29 +136,29 @@ impl Lab {
         while !has_arrived && !out_of_time() {
             has_arrived = self.advance_slice(target, STEPS_PER_SLICE);
         }
-        if self.is_paused_by_exercise() || self.is_over() {
-            self.running = false;
+        if self.is_paused_by_exercise() || self.run.is_over() {
+            self.run.running = false;
         }
 
-        let end = self.session.clock();
+        let end = self.run.session.clock();
         let is_behind = !has_arrived;
         self.pacing.playback.record((start, end), real_us);
-        self.speed.made(end.since(start), real_us, is_behind);
+        self.run.speed.made(end.since(start), real_us, is_behind);
         self.stop_at_end();
         self.refresh_played(real_us);
     }
 
     /// Returns the time to which a stride leads. At the automatic speed, an exercise may hurry on.
     fn stride_target(&mut self, stride: Stride, real_us: u64) -> Instant {
-        let now = self.session.clock();
+        let now = self.run.session.clock();
         let mut target = match stride.target {
             Some(target) => target,
-            None => now + self.speed.due(real_us),
+            None => now + self.run.speed.due(real_us),
         };
         if let Some(limit) = stride.limit {
             target = target.min(limit);
         }
-        if !self.speed.is_fixed()
+        if !self.run.speed.is_fixed()
             && let Some(exercise) = self.exercise.as_deref_mut()
         {
             target = exercise.hurry(now, target, real_us);
@@ -167,9 +168,9 @@ impl Lab {
 
     /// Returns the first time at which a talk, a recording, an attempt or a script stops the clock.
     fn next_pause(&self) -> Option<Instant> {
-        let now = self.session.clock();
+        let now = self.run.session.clock();
         let next_sentence =
-            self.session.next_input().filter(|next| next.input.script_line().is_some());
+            self.run.session.next_input().filter(|next| next.input.script_line().is_some());
         let pauses = [
             self.talk_bounds.and_then(|bounds| bounds.until),
             self.limits.horizon,
@@ -182,8 +183,8 @@ impl Lab {
     /// Simulates at most `steps_max` steps towards `target`. Returns whether it got there.
     pub(super) fn advance_slice(&mut self, target: Instant, steps_max: u64) -> bool {
         match &mut self.exercise {
-            Some(exercise) => exercise.advance(&mut self.session, target, steps_max),
-            None => self.session.advance_to(target, steps_max),
+            Some(exercise) => exercise.advance(&mut self.run.session, target, steps_max),
+            None => self.run.session.advance_to(target, steps_max),
         }
     }
 }

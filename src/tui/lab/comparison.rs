@@ -98,26 +98,26 @@ fn has_finished_walkthrough(subject: &Subject, now: Instant) -> bool {
 
 impl Lab {
     pub(crate) fn has_suggested_comparison(&self) -> bool {
-        self.suggested_comparison(&Assessment::with_scene(&self.session, &self.snapshot)).is_some()
+        self.suggested_comparison(&self.run.assessment()).is_some()
     }
 
     /// Returns the suggested comparison, if it adds a defence and does not take one away.
     pub(crate) fn suggested_defence(&self) -> Option<RunVariant> {
-        let run = Assessment::with_scene(&self.session, &self.snapshot);
+        let run = self.run.assessment();
         self.suggested_comparison(&run).filter(|suggested| !suggested.removes).map(variant_of)
     }
 
     /// Opens a comparison. Returns `None` if its change no longer applies.
     pub(crate) fn open_comparison(&mut self, variant: &RunVariant) -> Option<()> {
-        let run = Assessment::with_scene(&self.session, &self.snapshot);
+        let run = self.run.assessment();
         let offered = self.suggested_comparison(&run);
         let suggestion = offered.filter(|offered| variant_of(offered) == *variant);
         let other_run = match suggestion {
             Some(suggestion) => {
                 ComparisonRun::new(suggestion.start(&run)?, Vec::new(), Instant::ZERO)
-                    .beside(&self.session)
+                    .beside(&self.run.session)
             }
-            None => variant.begin(&self.session)?,
+            None => variant.begin(&self.run.session)?,
         };
 
         let latest_fault = run.faults.last().map(|latest| latest.fault.clone());
@@ -127,8 +127,8 @@ impl Lab {
         }
 
         if let Some(RunPoint { at, .. }) = self.compared.judged_at {
-            self.running = false;
-            self.jump = (at > self.session.clock()).then_some(at);
+            self.run.running = false;
+            self.run.jump = (at > self.run.session.clock()).then_some(at);
         }
         self.comparison = Some(Box::new(ComparisonView::of(other_run, variant)));
         Some(())
@@ -160,7 +160,7 @@ impl Lab {
             shares_fault: removed_so_far != latest_fault,
             suggestion,
             judged_at: judged_at.map(|at| self.run_point(at)),
-            resumes: self.running || suggestion.is_some() || was_to_resume,
+            resumes: self.run.running || suggestion.is_some() || was_to_resume,
             change: change_of(variant).cloned(),
             dial: dial_of(variant),
             source: Some(Source { variant: variant.clone(), removed_fault }),
@@ -171,28 +171,28 @@ impl Lab {
     /// Returns the fault that `variant` leaves out. After a rewind, it may be still to come.
     fn fault_removed_by(&self, variant: &RunVariant) -> Option<Fault> {
         let RunVariant::Without(id, _) = variant else { return None };
-        let faults = self.session.at_end().faults();
+        let faults = self.run.session.at_end().faults();
         faults.into_iter().map(|(fault, _)| fault).find(|fault| fault.id == *id)
     }
 
     fn run_point(&self, at: Instant) -> RunPoint {
-        RunPoint { at, command_count: self.session.commands().len() }
+        RunPoint { at, command_count: self.run.session.commands().len() }
     }
 
     /// Starts the other run again from the present branch, or closes a comparison that no longer
     /// applies to it.
     pub(super) fn restart_comparison(&mut self) {
         let Some(Source { variant, removed_fault }) = self.compared.source.clone() else { return };
-        let faults = self.session.at_end().faults();
+        let faults = self.run.session.at_end().faults();
         let still_applies =
             removed_fault.is_none_or(|removed| faults.iter().any(|(fault, _)| *fault == removed));
 
-        if still_applies && let Some(other_run) = variant.begin(&self.session) {
+        if still_applies && let Some(other_run) = variant.begin(&self.run.session) {
             self.comparison = Some(Box::new(ComparisonView::of(other_run, &variant)));
             self.compared.suggestion = None;
             self.compared.judged_at = None;
             self.compared.contrast = None;
-            self.compared.since = self.compared.since.min(self.session.clock());
+            self.compared.since = self.compared.since.min(self.run.session.clock());
         } else {
             self.close_comparison();
         }
@@ -213,7 +213,7 @@ impl Lab {
 
         // A timed fault has done the most harm just before it ends.
         let until_worst = lasts(&fault.spec)
-            .map_or(VERDICT_PERIOD, |length| length - self.session.usual_message_delay());
+            .map_or(VERDICT_PERIOD, |length| length - self.run.session.usual_message_delay());
         let period = until_worst.max(VERDICT_PERIOD);
         let judged_at = match suggestion {
             Some(suggestion) => suggestion.start_of(fault.at) + period.max(suggestion.period),
@@ -232,20 +232,20 @@ impl Lab {
 
         let had_paused_run = compared.judged_at.is_some();
         if had_paused_run && compared.resumes {
-            self.running = true;
+            self.run.running = true;
         }
         if compared.suggestion.is_some() {
             // Forget the last target, so that the next fault class is tried on the leader again.
-            self.last_target = None;
+            self.run.last_target = None;
         }
         true
     }
 
     /// Returns the comparison while both runs are paused where they are judged.
     pub(in crate::tui) fn judged_comparison(&self) -> Option<&Compared> {
-        let has_caught_up = self.comparison.as_deref()?.has_caught_up_with(&self.session);
-        let is_due = self.compared.judged_at == Some(self.run_point(self.session.clock()));
-        (has_caught_up && is_due && !self.running).then_some(&self.compared)
+        let has_caught_up = self.comparison.as_deref()?.has_caught_up_with(&self.run.session);
+        let is_due = self.compared.judged_at == Some(self.run_point(self.run.session.clock()));
+        (has_caught_up && is_due && !self.run.running).then_some(&self.compared)
     }
 
     /// Makes both summaries count from the compared fault. This run's summary also keeps the error

@@ -105,13 +105,13 @@ fn faults_in_question<'a>(run: &'a Assessment<'_>) -> Vec<&'a AssessedFault> {
 impl Lab {
     /// Lists what the run can be compared with. A suggested comparison comes first.
     pub(crate) fn comparisons(&self) -> Vec<MenuRow> {
-        let present = Assessment::with_scene(&self.session, &self.snapshot);
+        let present = self.run.assessment();
         let suggestion = self.suggested_comparison(&present);
 
         // After a rewind to where no fault is active, the comparison is about those to come.
-        let end = self.session.at_end();
+        let end = self.run.session.at_end();
         let has_active_fault = present.faults.iter().any(|fault| fault.healed.is_none());
-        let run = if self.session.in_past() && !has_active_fault {
+        let run = if self.run.session.in_past() && !has_active_fault {
             Assessment::of(&end)
         } else {
             present
@@ -123,7 +123,7 @@ impl Lab {
             rows.push(MenuRow::run(Group::WhatIf, variant_of(suggestion)));
         }
 
-        for (name, change) in relevance::monitors_against(&faults, self.session.scenario()) {
+        for (name, change) in relevance::monitors_against(&faults, self.run.session.scenario()) {
             let is_suggested = suggestion.is_some_and(|suggestion| suggestion.name == name);
             if !is_suggested {
                 rows.push(MenuRow::run(
@@ -137,7 +137,7 @@ impl Lab {
 
         let scenario = for_rerun(&end);
         let is_defence = |change: &Change| relevance::is_defence(change, &faults, &run, &scenario);
-        for variant in RunVariant::all(&self.session, &self.what_ifs) {
+        for variant in RunVariant::all(&self.run.session, &self.what_ifs) {
             let is_suggested = suggestion
                 .is_some_and(|suggestion| variant == RunVariant::With(suggestion.change()));
             if !is_suggested {
@@ -152,10 +152,10 @@ impl Lab {
     /// Lists the rows that ask for another value of a number of the scenario, or of one of
     /// `faults`.
     fn number_rows(&self, faults: &[&AssessedFault]) -> Vec<MenuRow> {
-        let settings = Settings::of(&self.session);
+        let settings = Settings::of(&self.run.session);
         let newest_faults = &faults[..faults.len().min(FAULTS_MAX)];
         let mut rows = Vec::new();
-        for number in numbers::worth_changing(&self.session, newest_faults) {
+        for number in numbers::worth_changing(&self.run.session, newest_faults) {
             // A fault from a script's line has no settings.
             let Some(setting) = settings.named(&number.path) else { continue };
             let label = format!("with another {} (now {})", number.title, setting.shown());
@@ -178,7 +178,7 @@ impl Lab {
             return MenuRow::run(Group::WhatIf, variant);
         }
 
-        if let Some(missing) = prerequisites::missing_prerequisite(change, &self.session) {
+        if let Some(missing) = prerequisites::missing_prerequisite(change, &self.run.session) {
             let needs = match missing {
                 Prerequisite::CorruptData => "corrupt data",
                 Prerequisite::ClockJump => "a wrong clock",

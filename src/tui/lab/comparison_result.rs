@@ -29,8 +29,7 @@ impl Lab {
     fn contrast(&self) -> Option<Contrast> {
         let comparison = self.comparison.as_deref()?;
         let other_session = comparison.session();
-        let runs =
-            [Assessment::with_scene(&self.session, &self.snapshot), Assessment::of(other_session)];
+        let runs = [self.run.assessment(), Assessment::of(other_session)];
         let [this_run, other_run] = &runs;
         let fault = &this_run.faults.last()?.fault;
 
@@ -66,7 +65,7 @@ impl Lab {
         {
             return Some(FaultDifference::Later(fault.id));
         }
-        let (retargeted_fault, _) = comparison.run.retargeted(&self.session)?;
+        let (retargeted_fault, _) = comparison.run.retargeted(&self.run.session)?;
         Some(FaultDifference::OtherNodes(retargeted_fault))
     }
 
@@ -82,7 +81,7 @@ impl Lab {
             walkthrough.events.iter().any(|step| step.fact == Fact::RecognisesDuplicate);
         if measure == Some(Measure::RepeatedWork)
             && !shows_duplicate
-            && let Some(duplicate) = Moment::of_duplicate(&self.session, fault)
+            && let Some(duplicate) = Moment::of_duplicate(&self.run.session, fault)
         {
             return duplicate;
         }
@@ -90,13 +89,13 @@ impl Lab {
         let finding =
             self.compared.subject.finding.as_ref().filter(|finding| finding.at >= fault.at);
         if steps_show_outcome(&walkthrough, run, finding)
-            && let Some(step) = Moment::deciding(&self.session, &walkthrough)
+            && let Some(step) = Moment::deciding(&self.run.session, &walkthrough)
         {
             return step;
         }
         match finding {
-            Some(finding) => Moment::of_finding(&self.session, finding),
-            None => Moment { at: self.session.clock(), topic: Topic::Background, event: None },
+            Some(finding) => Moment::of_finding(&self.run.session, finding),
+            None => Moment { at: self.run.session.clock(), topic: Topic::Background, event: None },
         }
     }
 
@@ -108,9 +107,9 @@ impl Lab {
             Some(narration) if narration.walkthrough.fault_change == injection => {
                 narration.walkthrough.clone()
             }
-            _ => Walkthrough::find(&until_repair(&self.session, fault), injection),
+            _ => Walkthrough::find(&until_repair(&self.run.session, fault), injection),
         };
-        walkthrough.events.retain(|step| step.record() < self.session.next_record());
+        walkthrough.events.retain(|step| step.record() < self.run.session.next_record());
         walkthrough
     }
 }

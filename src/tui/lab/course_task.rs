@@ -157,7 +157,7 @@ impl Lab {
         while let Some(part) = parts.pop() {
             parts.extend(part.children().iter().rev());
             let Predicate::Found(property) = part else { continue };
-            let mut raised = self.session.signals().filter_map(Signal::raised);
+            let mut raised = self.run.session.signals().filter_map(Signal::raised);
             if let Some(finding) = raised.find(|finding| finding.property == property) {
                 return Some(finding);
             }
@@ -176,7 +176,7 @@ impl Lab {
         let has_events = !self.subject().steps().is_empty();
 
         let events_lead_to_finding = has_events && !is_first_task && !is_metastable;
-        self.event = if events_lead_to_finding { None } else { Some(finding.event) };
+        self.run.event = if events_lead_to_finding { None } else { Some(finding.event) };
     }
 
     /// Selects the sentence of the open explanation at which the goal's violation happened. Without
@@ -188,7 +188,7 @@ impl Lab {
 
         let violated_at = self.goal_finding().map_or(goal.at, |finding| finding.at);
         // A sentence may be dated a little after its event.
-        let latest_sentence_at = violated_at + self.session.usual_message_delay();
+        let latest_sentence_at = violated_at + self.run.session.usual_message_delay();
         let recap = self.why.questions.open_recap();
         self.why.cursor.sentence = recap.and_then(|recap| recap.last_picture(latest_sentence_at));
     }

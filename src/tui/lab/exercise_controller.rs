@@ -442,8 +442,8 @@ impl Lab {
         let is_hint_in_attempt = phase.is_some() && input == Input::Hint;
 
         let exercise = self.exercise.as_deref_mut()?;
-        let refusal = exercise.step(&mut self.session, input).err();
-        exercise.tutor.confirm_quiz(&mut self.session);
+        let refusal = exercise.step(&mut self.run.session, input).err();
+        exercise.tutor.confirm_quiz(&mut self.run.session);
         let notice = exercise.tutor.take_notice();
         let name = exercise.name.clone();
         let step_number = exercise.tutor.step_index() + 1;
@@ -461,7 +461,7 @@ impl Lab {
     /// Replaces the open exercise with an edited version of it, keeping the learner's position.
     pub(crate) fn reload_exercise(&mut self, edited: Exercise) {
         let Some(exercise) = self.exercise.as_deref_mut() else { return };
-        exercise.tutor.revise(&mut self.session, edited);
+        exercise.tutor.revise(&mut self.run.session, edited);
         exercise.attempt = None;
         self.reset_view();
     }
@@ -472,21 +472,21 @@ impl Lab {
         // Refresh the page first, because `sync_attempt` reads from it whether the learner has left
         // the exercise for the lab.
         if let Some(exercise) = &mut self.exercise {
-            exercise.refresh(&self.session);
+            exercise.refresh(&self.run.session);
         }
         self.sync_attempt();
-        self.running = self.exercise.as_deref().is_some_and(ExerciseController::lets_time_run);
+        self.run.running = self.exercise.as_deref().is_some_and(ExerciseController::lets_time_run);
         if let Some(exercise) = self.exercise.as_deref()
-            && let Some(node) = exercise.tutor.selects(&self.session)
+            && let Some(node) = exercise.tutor.selects(&self.run.session)
         {
-            self.selection = Selection::Member(node);
+            self.run.selection = Selection::Member(node);
         }
 
-        self.event = None;
-        self.scroll = 0;
+        self.run.event = None;
+        self.panes.scroll = 0;
         self.comparison = None;
         self.viewpoint = None;
-        self.shows_detail_panes = false;
+        self.panes.are_shown = false;
         self.picture = crate::tui::overview::Picture::Cluster;
         if let Some(exercise) = self.exercise.as_deref_mut() {
             exercise.scroll = 0;

@@ -16,7 +16,7 @@ use faultlab_protocols::faults::classes::gray::GRAY;
 use faultlab_protocols::faults::classes::partition::SPLIT;
 use faultlab_protocols::faults::{self, Class, FaultSpec, Target, TargetKind, Variant};
 use faultlab_sim::model::work_queue::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDING};
-use faultlab_sim::{Address, Domain, EventKind, NodeSnapshot, Span};
+use faultlab_sim::{Address, Domain, EventKind, Span};
 
 use super::{Lab, new_branch_message};
 use crate::tui::views::RECORDS_READ_MAX;
@@ -29,13 +29,13 @@ const SERVING_PERIOD: Span = Span::secs(1);
 impl Lab {
     /// Returns the target of the next fault.
     pub(crate) fn target(&self) -> Target {
-        if let Selection::Member(selected) | Selection::Link(selected, _) = self.selection
+        if let Selection::Member(selected) | Selection::Link(selected, _) = self.run.selection
             && selected.is_node()
         {
             return Target::Node(selected);
         }
-        if let Some(node) = self.last_target
-            && !self.is_down(node)
+        if let Some(node) = self.run.last_target
+            && !self.run.is_down(node)
         {
             return Target::Node(node);
         }
@@ -51,7 +51,7 @@ impl Lab {
         let target = if is_gray { self.gray_target() } else { self.target() };
         if target == Target::Leader
             && self.needs_address(variant)
-            && let Some(leader) = self.leader()
+            && let Some(leader) = self.run.leader()
         {
             return Target::Node(leader);
         }
@@ -63,7 +63,7 @@ impl Lab {
     fn needs_address(&self, variant: &Variant) -> bool {
         let is_on_link = variant.target_kinds.contains(&TargetKind::Link);
         let splits_lock_service = variant.name == SPLIT.name
-            && self.session.scenario().characteristics(false).lock_service.is_some();
+            && self.run.session.scenario().characteristics(false).lock_service.is_some();
         is_on_link || splits_lock_service
     }
 
@@ -75,8 +75,8 @@ impl Lab {
     /// Returns the target of a gray fault. Such a fault acts only on client requests, so prefer a
     /// node that has clients to the node that was hit last, which may have lost them since.
     pub(super) fn gray_target(&self) -> Target {
-        let is_service_graph = self.session.scenario().services().is_some();
-        let is_chosen = self.selection != Selection::Nothing || self.is_target_prescribed();
+        let is_service_graph = self.run.session.scenario().services().is_some();
+        let is_chosen = self.run.selection != Selection::Nothing || self.is_target_prescribed();
         if is_chosen || is_service_graph || self.is_in_manual_mode() {
             return self.target();
         }
@@ -84,8 +84,8 @@ impl Lab {
         let Some(fallback) = self.fallback_target() else { return Target::Leader };
 
         let mut serving = self.requested_nodes(SERVING_PERIOD);
-        serving.retain(|node| !self.is_down(*node));
-        match self.last_target {
+        serving.retain(|node| !self.run.is_down(*node));
+        match self.run.last_target {
             Some(node) if serving.contains(&node) => Target::Node(node),
             _ => Target::Node(serving.first().copied().unwrap_or(fallback)),
         }
@@ -95,30 +95,21 @@ impl Lab {
     /// fault must not wait for an election. A node that the user has just crashed stays the target,
     /// so that they can restart it.
     fn manual_target(&self) -> Option<Address> {
-        if !self.is_in_manual_mode() || self.leader().is_some() {
+        if !self.is_in_manual_mode() || self.run.leader().is_some() {
             return None;
         }
-        let mut nodes = self.snapshot.nodes.iter().map(|node| node.address);
-        let first_running = nodes.find(|node| !self.is_down(*node));
-        self.last_target.or(first_running)
-    }
-
-    pub(crate) fn is_down(&self, node: Address) -> bool {
-        self.snapshot.nodes.get(node.index()).is_some_and(NodeSnapshot::is_crashed)
-    }
-
-    /// Iterates over the nodes that are not down, which includes paused ones.
-    fn live_nodes(&self) -> impl Iterator<Item = &NodeSnapshot> {
-        self.snapshot.nodes.iter().filter(|node| !node.is_crashed())
+        let mut nodes = self.run.snapshot.nodes.iter().map(|node| node.address);
+        let first_running = nodes.find(|node| !self.run.is_down(*node));
+        self.run.last_target.or(first_running)
     }
 
     /// Deselects a node that an injected fault has just crashed, so that the next fault has a
     /// running target. An exercise says which node to select, so there it stays.
     pub(crate) fn leave_crashed_target(&mut self) {
         self.refresh();
-        let Selection::Member(selected) = self.selection else { return };
-        let has_crashed = selected.is_node() && self.is_down(selected);
-        if has_crashed && !self.is_target_prescribed() && !self.shows_detail_panes {
+        let Selection::Member(selected) = self.run.selection else { return };
+        let has_crashed = selected.is_node() && self.run.is_down(selected);
+        if has_crashed && !self.is_target_prescribed() && !self.panes.are_shown {
             self.reset_target();
         }
     }
@@ -126,8 +117,8 @@ impl Lab {
     /// Forgets the selection and the last target, so that the next fault goes to the default
     /// target.
     pub(in crate::tui) fn reset_target(&mut self) {
-        self.selection = Selection::Nothing;
-        self.last_target = None;
+        self.run.selection = Selection::Nothing;
+        self.run.last_target = None;
     }
 
     /// Returns the node that a fault would affect now.
@@ -138,7 +129,7 @@ impl Lab {
     fn node_of(&self, target: &Target) -> Option<Address> {
         match *target {
             Target::Node(node) => Some(node),
-            _ => self.leader(),
+            _ => self.run.leader(),
         }
     }
 
@@ -147,7 +138,7 @@ impl Lab {
     pub(crate) fn target_label(&self, class: &Class) -> String {
         let has_link_faults =
             class.variants.iter().any(|variant| variant.target_kinds.contains(&TargetKind::Link));
-        match self.selection {
+        match self.run.selection {
             Selection::Link(from, to) if from.is_node() && has_link_faults => {
                 format!("{from}→{to}")
             }
@@ -163,23 +154,25 @@ impl Lab {
     /// Prefers a running node that clients use, because many faults are visible only there. Falls
     /// back to any running node, and then to the first node.
     fn fallback_target(&self) -> Option<Address> {
-        if self.expects_leader() || self.leader().is_some() {
+        if self.expects_leader() || self.run.leader().is_some() {
             return None;
         }
         let requested = self.recently_requested_nodes();
         let node = self
+            .run
             .live_nodes()
             .find(|node| requested.contains(&node.address))
-            .or_else(|| self.live_nodes().next())
-            .or(self.snapshot.nodes.first())?;
+            .or_else(|| self.run.live_nodes().next())
+            .or(self.run.snapshot.nodes.first())?;
         Some(node.address)
     }
 
     /// Returns whether a node is waiting for a leader, and enough nodes are left to elect one.
     fn expects_leader(&self) -> bool {
-        let down_count = self.snapshot.nodes.len() - self.live_nodes().count();
-        let is_tolerated = down_count <= usize::from(self.session.scenario().bound().crashed);
-        is_tolerated && self.live_nodes().any(|node| event_glyphs::awaits_leader(node.status.role))
+        let down_count = self.run.snapshot.nodes.len() - self.run.live_nodes().count();
+        let is_tolerated = down_count <= usize::from(self.run.session.scenario().bound().crashed);
+        is_tolerated
+            && self.run.live_nodes().any(|node| event_glyphs::awaits_leader(node.status.role))
     }
 
     /// Returns the nodes that clients have recently sent requests to.
@@ -189,8 +182,9 @@ impl Lab {
 
     /// Like `recently_requested_nodes`, but looks back no further than `period`.
     fn requested_nodes(&self, period: Span) -> BTreeSet<Address> {
-        let now = self.session.clock();
-        self.session
+        let now = self.run.session.clock();
+        self.run
+            .session
             .newest_records()
             .take(RECORDS_READ_MAX)
             .take_while(|record| now.since(record.at) <= period)
@@ -210,7 +204,7 @@ impl Lab {
         );
         match fault.spec.target()? {
             Target::Leader | Target::NextLeader | Target::Chosen(_) => {
-                let awaits_leader = self.session.targets_of(fault.id).is_none();
+                let awaits_leader = self.run.session.targets_of(fault.id).is_none();
                 awaits_leader
                     .then_some("There is no leader yet. The fault applies to the next one.")
             }
@@ -225,14 +219,16 @@ impl Lab {
     /// Injects a fault into the current target. Returns a message for the user if the fault was
     /// refused, is latent or had a side effect.
     pub fn inject(&mut self, variant: &Variant) -> Option<String> {
-        if self.session.scenario().nodes == 1 && variant.target_kinds.contains(&TargetKind::Link) {
+        if self.run.session.scenario().nodes == 1
+            && variant.target_kinds.contains(&TargetKind::Link)
+        {
             let reason = "That fault needs a link between two nodes, and there is only one.";
             return Some(reason.to_owned());
         }
 
         let target = self.target_for(variant);
         let fault = self.make_fault(variant, &target);
-        if let Some(reason) = self.session.refusal(&fault) {
+        if let Some(reason) = self.run.session.refusal(&fault) {
             // A crash-recovery fault restarts a node that is already down.
             if let Some(message) = self.restart_crashed(&fault) {
                 return Some(message);
@@ -244,8 +240,8 @@ impl Lab {
         }
 
         // Without a selection, later faults go to the same node as this one.
-        if self.selection == Selection::Nothing && fault.target().is_some() {
-            self.last_target = self.node_of(&target);
+        if self.run.selection == Selection::Nothing && fault.target().is_some() {
+            self.run.last_target = self.node_of(&target);
         }
 
         // The notice depends on the run before the commands, which may limit its capacity.
@@ -266,17 +262,17 @@ impl Lab {
     /// Makes a fault of this variant for `target`. Without a selection, a correlated fault moves to
     /// a shared failure domain. With a link selected, a link fault goes to that link.
     fn make_fault(&self, variant: &Variant, target: &Target) -> FaultSpec {
-        let mut fault = (variant.make)(target, self.session.scenario().nodes);
+        let mut fault = (variant.make)(target, self.run.session.scenario().nodes);
         match &mut fault {
             FaultSpec::Correlated { domain, of, .. } => {
-                if self.selection == Selection::Nothing
+                if self.run.selection == Selection::Nothing
                     && let Some(node) = self.node_in_shared_domain(*domain)
                 {
                     *of = Some(Target::Node(node));
                 }
             }
             FaultSpec::ChannelOmission { to, .. } | FaultSpec::SlowLink { to, .. } => {
-                if let Selection::Link(sender, receiver) = self.selection
+                if let Selection::Link(sender, receiver) = self.run.selection
                     && sender.is_node()
                     && receiver.is_node()
                 {
@@ -291,7 +287,7 @@ impl Lab {
     /// Says what the user may not expect of a fault that is about to be injected.
     fn injection_notice(&self, fault: &FaultSpec) -> Option<String> {
         if let Some(Target::Node(target)) = fault.target()
-            && let Some(node) = self.snapshot.nodes.iter().find(|node| node.address == *target)
+            && let Some(node) = self.run.snapshot.nodes.iter().find(|node| node.address == *target)
             && node.is_crashed()
         {
             return Some(format!(
@@ -305,7 +301,7 @@ impl Lab {
             ));
         }
         if let FaultSpec::Correlated { domain, .. } = *fault
-            && self.session.scenario().is_one(domain)
+            && self.run.session.scenario().is_one(domain)
         {
             return Some(match domain {
                 Domain::Version => {
@@ -336,9 +332,9 @@ impl Lab {
     /// so injecting one must also add a capacity limit. Always `false` in a lesson, whose scenario
     /// must not be changed.
     fn has_unlimited_capacity(&self) -> bool {
-        let is_limited = self.snapshot.switches.iter().any(|(switch, _)| *switch == SHEDDING);
+        let is_limited = self.run.snapshot.switches.iter().any(|(switch, _)| *switch == SHEDDING);
         let in_lesson = self.controlling_exercise().is_some();
-        self.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson
+        self.run.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson
     }
 
     /// Picks a target for a correlated fault: a running node that shares its failure domain with
@@ -349,15 +345,19 @@ impl Lab {
         if self.shares_domain(self.target_node()?, domain) {
             return None;
         }
-        self.live_nodes().map(|node| node.address).find(|node| self.shares_domain(*node, domain))
+        self.run
+            .live_nodes()
+            .map(|node| node.address)
+            .find(|node| self.shares_domain(*node, domain))
     }
 
     /// Returns whether the failure domain of `node` has more than one node that is not down.
     fn shares_domain(&self, node: Address, domain: Domain) -> bool {
         let domain_of = |node: Address| {
-            self.snapshot.locations.get(node.index()).map(|place| place.name(domain))
+            self.run.snapshot.locations.get(node.index()).map(|place| place.name(domain))
         };
-        self.live_nodes().filter(|member| domain_of(member.address) == domain_of(node)).count() > 1
+        self.run.live_nodes().filter(|member| domain_of(member.address) == domain_of(node)).count()
+            > 1
     }
 }
 
@@ -385,7 +385,7 @@ mod tests {
         {
             assert_eq!(opened(name).target(), *target, "{name}");
         }
-        assert_eq!(opened("two-phase-commit-steady").leader(), Some(Address::Node(1)));
+        assert_eq!(opened("two-phase-commit-steady").run.leader(), Some(Address::Node(1)));
     }
 
     fn crash(lab: &mut Lab) {
@@ -397,17 +397,17 @@ mod tests {
     fn default_target_moves_off_a_crashed_node() {
         for name in ["paxos-steady", "two-phase-commit-steady", "steady"] {
             let mut lab = opened(name);
-            assert!(lab.session.advance_to(Instant(2_000_000), u64::MAX));
+            assert!(lab.run.session.advance_to(Instant(2_000_000), u64::MAX));
             lab.refresh();
             let aimed = lab.target_node();
             crash(&mut lab);
-            assert!(lab.session.advance_to(lab.session.clock() + Span::secs(2), u64::MAX));
+            assert!(lab.run.session.advance_to(lab.run.session.clock() + Span::secs(2), u64::MAX));
             lab.refresh();
             assert_ne!(lab.target_node(), aimed, "{name}");
             crash(&mut lab);
-            let down = lab.snapshot.nodes.iter().filter(|node| node.is_crashed()).count();
+            let down = lab.run.snapshot.nodes.iter().filter(|node| node.is_crashed()).count();
             assert_eq!(down, 2, "{name}");
-            lab.selection = aimed.map_or(Selection::Nothing, Selection::Member);
+            lab.run.selection = aimed.map_or(Selection::Nothing, Selection::Member);
             let notice = lab.inject(&crash_stop::HALTING).expect("the lab says why not");
             assert!(notice.contains("has already crashed"), "{notice}");
         }
@@ -416,13 +416,13 @@ mod tests {
     #[test]
     fn request_fault_targets_a_busy_node_or_reports_that_it_is_latent() {
         let mut lab = opened("quorum-store-steady");
-        assert!(lab.session.advance_to(Instant(2_000_000), u64::MAX));
+        assert!(lab.run.session.advance_to(Instant(2_000_000), u64::MAX));
         lab.refresh();
         let called = lab.recently_requested_nodes();
-        let mut nodes = lab.snapshot.nodes.iter().map(|node| node.address);
+        let mut nodes = lab.run.snapshot.nodes.iter().map(|node| node.address);
         let idle = nodes.rfind(|node| !called.contains(node)).expect("an idle node");
         assert!(matches!(lab.target(), Target::Node(node) if called.contains(&node)));
-        lab.selection = Selection::Member(idle);
+        lab.run.selection = Selection::Member(idle);
         assert_eq!(lab.inject(&gray::NODE), None);
         lab.refresh();
         assert!(
@@ -437,31 +437,32 @@ mod tests {
     fn a_load_spike_overloads_the_nodes_and_its_replay_does_too() {
         for (name, had_no_limit) in [("steady", true), ("overload-no-bulkhead", false)] {
             let mut lab = opened(name);
-            lab.session.advance_to(Instant(1_000_000), u64::MAX);
+            lab.run.session.advance_to(Instant(1_000_000), u64::MAX);
             lab.refresh();
             let notice = lab.inject(&overload::SURGE);
             assert_eq!(notice.is_some(), had_no_limit, "{name}: {notice:?}");
-            lab.session.advance_to(Instant(2_000_000), u64::MAX);
-            let counts = lab.session.requests().counts(Instant::ZERO, lab.session.next_record());
+            lab.run.session.advance_to(Instant(2_000_000), u64::MAX);
+            let counts =
+                lab.run.session.requests().counts(Instant::ZERO, lab.run.session.next_record());
             assert!(counts.slow + counts.failed() > 10, "{name}: {counts:?}");
-            let token = faultlab_lab::Replay::of(&lab.session).to_token();
+            let token = faultlab_lab::Replay::of(&lab.run.session).to_token();
             let replay = faultlab_lab::Replay::from_token(&token).expect("a valid token");
-            assert_eq!(replay.open().expect("it replays").digest(), lab.session.digest());
+            assert_eq!(replay.open().expect("it replays").digest(), lab.run.session.digest());
         }
     }
 
     #[test]
     fn the_default_correlated_fault_crashes_several_nodes_whichever_node_leads() {
-        let scenario = opened("steady").session.scenario().clone();
+        let scenario = opened("steady").run.session.scenario().clone();
         let mut leaders = BTreeSet::new();
         for seed in 1..=20 {
             let mut lab = Lab::new(Session::new(scenario.clone(), seed), String::new());
-            lab.session.advance_to(Instant(1_000_000), u64::MAX);
+            lab.run.session.advance_to(Instant(1_000_000), u64::MAX);
             lab.refresh();
-            leaders.extend(lab.leader());
+            leaders.extend(lab.run.leader());
             lab.inject(fault_keys::variants('7').next().expect("a default variant"));
             lab.refresh();
-            let down = lab.snapshot.nodes.iter().filter(|node| node.is_crashed());
+            let down = lab.run.snapshot.nodes.iter().filter(|node| node.is_crashed());
             assert_eq!(down.count(), 2, "seed {seed}");
         }
         assert!(leaders.contains(&Address::Node(3)), "n3 is alone in its zone");
@@ -472,7 +473,7 @@ mod tests {
         let mut scenarios = builtin::by_protocol();
         scenarios.retain(|(name, _, entry)| *name == builtin::steady(entry));
         scenarios.into_iter().filter_map(|(name, _, entry)| {
-            let mut session = opened(name).session;
+            let mut session = opened(name).run.session;
             session.advance_to(Instant(2_000_000), u64::MAX);
             session.scenario().services().is_none().then_some((entry.name, session))
         })
@@ -483,10 +484,10 @@ mod tests {
         let mut lab = Lab::new(session.clone(), String::new());
         lab.refresh();
         let notice = lab.inject(variant);
-        if lab.session.commands().is_empty() {
+        if lab.run.session.commands().is_empty() {
             return Err(notice.expect("a refusal has a reason"));
         }
-        lab.session.advance_to(Instant(6_000_000), u64::MAX);
+        lab.run.session.advance_to(Instant(6_000_000), u64::MAX);
         lab.refresh();
         Ok(lab)
     }
@@ -499,7 +500,7 @@ mod tests {
             for digit in '1'..='9' {
                 let variant = fault_keys::variants(digit).next().expect("a default variant");
                 match pressed(&session, variant) {
-                    Ok(lab) if lab.session.activation_of(lab.faults[0].0.id).is_some() => {}
+                    Ok(lab) if lab.run.session.activation_of(lab.run.faults[0].0.id).is_some() => {}
                     Ok(_) => latent.push((protocol, digit)),
                     Err(_) => refused.push((protocol, digit)),
                 }
@@ -536,9 +537,11 @@ mod tests {
 
     #[test]
     fn paxos_can_be_partitioned_before_it_has_chosen_a_value() {
-        let start = opened("paxos-steady").session;
+        let start = opened("paxos-steady").run.session;
         let lab = pressed(&start, fault_keys::variants('8').next().expect("a default variant"));
-        assert!(lab.is_ok_and(|lab| lab.session.activation_of(lab.faults[0].0.id).is_some()));
+        assert!(
+            lab.is_ok_and(|lab| lab.run.session.activation_of(lab.run.faults[0].0.id).is_some())
+        );
     }
 
     #[test]
@@ -546,7 +549,7 @@ mod tests {
     fn a_default_cluster_tolerates_the_loss_of_a_zone() {
         for (protocol, session) in default_labs() {
             let lab = pressed(&session, &correlated::ZONE).expect("it has zones");
-            let nodes = &lab.snapshot.nodes;
+            let nodes = &lab.run.snapshot.nodes;
             let down = nodes.iter().filter(|node| node.is_crashed()).count();
             // Two-phase commit tolerates no crash, so it only has to keep some nodes.
             let tolerated = usize::from(session.scenario().bound().crashed);
@@ -560,9 +563,11 @@ mod tests {
     fn a_gray_node_passes_the_health_check_of_a_default_cluster() {
         for (protocol, session) in default_labs().filter(|(_, it)| it.scenario().clients() > 0) {
             let lab = pressed(&session, &gray::NODE).expect("it has clients");
-            let gray = lab.session.targets_of(lab.faults[0].0.id).expect("it has a target")[0];
+            let gray =
+                lab.run.session.targets_of(lab.run.faults[0].0.id).expect("it has a target")[0];
             let (mut passes, mut drops) = (false, false);
-            for record in lab.session.newest_records().take_while(|it| it.at > session.clock()) {
+            for record in lab.run.session.newest_records().take_while(|it| it.at > session.clock())
+            {
                 match record.what {
                     EventKind::Delivered { from, detail } => {
                         passes |= from == gray && *detail.kind == PONG;
@@ -585,7 +590,7 @@ mod tests {
     #[test]
     fn new_branch_message_explains_how_to_return() {
         let mut lab = opened("steady");
-        assert!(lab.session.advance_to(Instant(2_000_000), u64::MAX));
+        assert!(lab.run.session.advance_to(Instant(2_000_000), u64::MAX));
         lab.seek(Seek::Time(Instant(1_000_000)));
         let notice = lab.inject(&crash_stop::HALTING).expect("a future has begun");
         assert!(notice.contains("search for `switch branch`"), "{notice}");
@@ -600,7 +605,7 @@ mod tests {
             "{}",
             lab.status_line.text
         );
-        assert!(lab.session.advance_to(Instant(1_000_000), u64::MAX));
+        assert!(lab.run.session.advance_to(Instant(1_000_000), u64::MAX));
         lab.heal_all();
         lab.refresh();
         let healed = lab.status_line.text.split("F1 healed: crash n").nth(1);
@@ -610,11 +615,13 @@ mod tests {
     #[test]
     fn the_next_milestone_is_found_as_far_as_the_next_planned_fault() {
         let mut lab = opened("leader-crash");
-        while lab.faults.is_empty() {
-            assert!(lab.status_line.text.is_empty() || lab.session.clock() < Instant(5_000_000));
+        while lab.run.faults.is_empty() {
+            assert!(
+                lab.status_line.text.is_empty() || lab.run.session.clock() < Instant(5_000_000)
+            );
             assert!(lab.next_milestone());
             lab.refresh();
         }
-        assert_eq!(lab.session.clock(), Instant(5_000_000));
+        assert_eq!(lab.run.session.clock(), Instant(5_000_000));
     }
 }

@@ -111,16 +111,16 @@ impl Follower {
 impl Lab {
     /// Returns whether the screen follows one topic. Lessons, talks and the other views show all.
     pub(in crate::tui) fn follows_topic(&self) -> bool {
-        let is_guided = !self.sets_own_pace() || self.speed.is_timed();
-        let is_cluster = self.session.scenario().services().is_none();
+        let is_guided = !self.sets_own_pace() || self.run.speed.is_timed();
+        let is_cluster = self.run.session.scenario().services().is_none();
         !is_guided && is_cluster && self.shows_only_overview() && !self.is_in_manual_mode()
     }
 
     fn run_position(&self) -> RunPosition {
         RunPosition {
-            clock: self.session.clock(),
-            steps: self.session.position().steps,
-            commands: self.session.commands().len(),
+            clock: self.run.session.clock(),
+            steps: self.run.session.position().steps,
+            commands: self.run.session.commands().len(),
         }
     }
 
@@ -152,7 +152,7 @@ impl Lab {
         if follower.focus.is_fast_forwarding {
             follower.focus.shot = None;
         } else if let Some(shot) = &mut follower.focus.shot {
-            shot.cut(self.session.clock(), self.session.next_record());
+            shot.cut(self.run.session.clock(), self.run.session.next_record());
             shot.reports.truncate(follower.focus.reports_shown);
         }
         follower.focus.is_fast_forwarding = false;
@@ -169,11 +169,11 @@ impl Lab {
             return;
         }
 
-        self.pacing.follower.narrate(self.snapshot.now, real_us);
+        self.pacing.follower.narrate(self.run.snapshot.now, real_us);
         self.keep_diagram();
         self.withdraw_report();
 
-        let has_new_sentence = self.pacing.narrator.advance(self.snapshot.now, real_us);
+        let has_new_sentence = self.pacing.narrator.advance(self.run.snapshot.now, real_us);
         if has_new_sentence {
             self.pacing.follower.focus.headline = None;
         }
@@ -194,8 +194,11 @@ impl Lab {
             && topic.is_short_lived()
             && follower.is_sentence_read()
         {
-            let live_topic =
-                self.session.diagram(&self.snapshot, None).and_then(|diagram| diagram.topic);
+            let live_topic = self
+                .run
+                .session
+                .diagram(&self.run.snapshot, None)
+                .and_then(|diagram| diagram.topic);
             if live_topic != Some(topic) {
                 follower.focus.shot = None;
             }
@@ -221,10 +224,11 @@ impl Lab {
         let focus = &mut self.pacing.follower.focus;
         if let Some(shot) = &focus.shot
             && shot.topic().is_short_lived()
-            && let Some(diagram) = self.session.diagram_of(&self.snapshot, None, &shot.followed)
+            && let Some(diagram) =
+                self.run.session.diagram_of(&self.run.snapshot, None, &shot.followed)
             && diagram.topic == Some(shot.topic())
         {
-            focus.last_diagram = Some((self.snapshot.now, diagram));
+            focus.last_diagram = Some((self.run.snapshot.now, diagram));
         }
     }
 
@@ -243,16 +247,16 @@ impl Lab {
     pub(super) fn pace_shots(&mut self, real_us: u64) -> Instant {
         // `slowdown` is real time per simulated time. It stretches one message delay to `HOP_US`,
         // except in protocols that act over seconds, where it is fixed.
-        let slowdown = if self.session.facts().acts_over_seconds {
+        let slowdown = if self.run.session.facts().acts_over_seconds {
             2 * SPREAD_SLOWDOWN
         } else {
-            (HOP_US / self.session.usual_message_delay().0).max(1)
+            (HOP_US / self.run.session.usual_message_delay().0).max(1)
         };
         let recommended =
             self.slow_motion_reason().map_or(RecommendedSpeed::Steady, RecommendedSpeed::Slow);
-        self.speed.slow_down(slowdown, recommended);
+        self.run.speed.slow_down(slowdown, recommended);
 
-        let now = self.session.clock();
+        let now = self.run.session.clock();
         let follower = &self.pacing.follower;
         match follower.next.as_ref().or(follower.current_shot()) {
             Some(shot) if now < shot.ends => shot.timing.advance(now, real_us),
@@ -264,10 +268,10 @@ impl Lab {
     fn slow_motion_reason(&self) -> Option<&'static str> {
         let follower = &self.pacing.follower;
         let shot = follower.current_shot()?;
-        let facts = self.session.facts();
+        let facts = self.run.session.facts();
         let is_leaving_shot = follower.next.is_some() || follower.focus.is_fast_forwarding;
         let awaits_timeout =
-            shot.timeouts.first().is_some_and(|timeout| timeout.expires > self.snapshot.now);
+            shot.timeouts.first().is_some_and(|timeout| timeout.expires > self.run.snapshot.now);
         if is_leaving_shot || awaits_timeout || facts.acts_over_seconds {
             return None;
         }

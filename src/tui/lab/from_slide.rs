@@ -15,28 +15,30 @@ impl Lab {
     pub(crate) fn leave_slide(&mut self) {
         self.talk_bounds = None;
         // A service graph is kept as it is. It plays on, unless it is shown as an incident.
-        if self.session.scenario().services().is_some() {
-            self.running = self.incident.shown().is_none();
+        if self.run.session.scenario().services().is_some() {
+            self.run.running = self.incident.shown().is_none();
             self.refresh();
             return;
         }
 
-        let mut session = with_monitor(&self.session).unwrap_or_else(|| self.session.clone());
+        let mut session =
+            with_monitor(&self.run.session).unwrap_or_else(|| self.run.session.clone());
         session.name_as_in_lab();
         let was_stopped = session.is_directed();
         if was_stopped {
             session.apply(RunCommand::Script(Sentence::StartClock));
         }
 
-        let earlier_classes = std::mem::take(&mut self.earlier_classes);
-        *self = Lab { earlier_classes, ..Lab::new(session, self.name.clone()) };
+        let earlier_classes = std::mem::take(&mut self.tour_progress.earlier_classes);
+        *self = Lab::new(session, self.name.clone());
+        self.tour_progress.earlier_classes = earlier_classes;
         self.manual.was_just_started = was_stopped;
     }
 
     /// Returns whether a press of the key that toggles manual mode is probably meant to start the
     /// clock. `leave_slide` has started it already, so the key would stop it instead.
     pub(crate) fn expects_start_key(&self) -> bool {
-        self.manual.was_just_started && self.running && !self.has_unsaved_actions()
+        self.manual.was_just_started && self.run.running && !self.has_unsaved_actions()
     }
 
     /// Makes the next press of the key of manual mode count.

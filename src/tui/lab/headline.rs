@@ -33,7 +33,7 @@ impl Lab {
         match self.pacing.narrator.progress() {
             // The narrator is about to show the first event after a fault. That event would replace
             // a new headline before it could be read.
-            Some(Progress::StepsShown(0)) if !self.speed.is_fixed() => false,
+            Some(Progress::StepsShown(0)) if !self.run.speed.is_fixed() => false,
             // The narrator is showing events, and gives their sentences time to be read itself.
             Some(Progress::StepsShown(1..)) => follower.headline_us >= STATUS_US,
             _ => follower.headline_us >= READING_US && !self.is_result_near(),
@@ -48,7 +48,7 @@ impl Lab {
         if shot.reports.is_empty() || focus.is_fast_forwarding {
             return false;
         }
-        let now = self.snapshot.now;
+        let now = self.run.snapshot.now;
         now < shot.ends && shot.timing.advance(now, READING_US) >= shot.ends
     }
 

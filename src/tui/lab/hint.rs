@@ -58,11 +58,11 @@ impl Lab {
     /// Returns the failure classes tried so far, if the hint says to restart. After any other
     /// restart, no class counts as tried.
     pub(crate) fn classes_to_carry_over(&self) -> Option<Vec<&'static str>> {
-        let run = Assessment::with_scene(&self.session, &self.snapshot);
+        let run = self.run.assessment();
         if !matches!(Situation::of(self, &run).hint(), Some(TourStep::Restart)) {
             return None;
         }
-        let in_this_run = self.faults.iter().map(|(fault, _)| faults::class(&fault.spec).name);
+        let in_this_run = self.run.faults.iter().map(|(fault, _)| faults::class(&fault.spec).name);
         let in_earlier_runs = self.tour_progress.classes_before_restart.iter().copied();
         Some(in_this_run.chain(in_earlier_runs).collect())
     }
@@ -89,7 +89,7 @@ enum NarratorState {
 impl NarratorState {
     fn of(lab: &Lab) -> NarratorState {
         let narrator = &lab.pacing.narrator;
-        let is_playing = (narrator.is_searching() && lab.running)
+        let is_playing = (narrator.is_searching() && lab.run.running)
             || matches!(narrator.progress(), Some(Progress::StepsShown(_)));
         match (narrator.repaired(), is_playing) {
             (None, true) => NarratorState::PlayingFault,
@@ -172,7 +172,7 @@ impl<'a> Situation<'a> {
 
     fn is_watching_fault(&self) -> bool {
         // A user who pauses on a stale leader is asked about the leader instead.
-        let is_paused_on_stale_leader = !self.lab.running && self.has_unexamined_stale_leader();
+        let is_paused_on_stale_leader = !self.lab.run.running && self.has_unexamined_stale_leader();
         self.narrator == NarratorState::PlayingFault && !is_paused_on_stale_leader
     }
 
@@ -230,7 +230,7 @@ impl<'a> Situation<'a> {
             return Recovery::NothingToAwait;
         }
         if !self.lab.pacing.narrator.has_verdict() {
-            let is_paused = !self.lab.running;
+            let is_paused = !self.lab.run.running;
             return if is_paused { Recovery::NothingToAwait } else { Recovery::UnderWay(fault) };
         }
         let is_harm_going_on =
@@ -252,7 +252,7 @@ impl<'a> Situation<'a> {
         if !self.is_experiment() && self.run.failure().is_some_and(|failure| !failure.is_over) {
             return None;
         }
-        if self.lab.running && self.is_settling() {
+        if self.lab.run.running && self.is_settling() {
             return Some(TourStep::Recover);
         }
         Some(TourStep::Begin(next))

@@ -54,11 +54,11 @@ impl Lab {
     /// Leaves the story for the service graph, and selects the failing service if nothing is
     /// selected.
     pub(in crate::tui) fn park_incident(&mut self) {
-        if self.selection == Selection::Nothing
+        if self.run.selection == Selection::Nothing
             && let Some(player) = self.incident.shown_mut()
         {
-            player.opened_on = failing_part(&self.session);
-            self.selection = player.opened_on.map_or(Selection::Nothing, Selection::Member);
+            player.opened_on = failing_part(&self.run.session);
+            self.run.selection = player.opened_on.map_or(Selection::Nothing, Selection::Member);
         }
         self.incident.swap();
     }
@@ -68,7 +68,7 @@ impl Lab {
         let opened_on = self.incident.player().and_then(|player| player.opened_on);
         let preselected =
             opened_on.or_else(|| self.controlling_exercise()?.tutor().selects(self.session()));
-        match self.selection {
+        match self.run.selection {
             Selection::Nothing => false,
             Selection::Member(member) => Some(member) != preselected,
             _ => true,
@@ -78,7 +78,7 @@ impl Lab {
     /// Returns from the service graph to the story.
     pub(in crate::tui) fn resume_incident(&mut self) {
         self.incident.swap();
-        self.selection = Selection::Nothing;
+        self.run.selection = Selection::Nothing;
         if let Some(player) = self.incident.shown_mut() {
             player.opened_on = None;
         }
@@ -88,29 +88,29 @@ impl Lab {
     pub(in crate::tui) fn shown_sample(&self) -> usize {
         match self.incident.shown() {
             Some(player) if self.user_controls_time() => player.playhead.at,
-            _ => sample_at(self.session.clock()),
+            _ => sample_at(self.run.session.clock()),
         }
     }
 
     /// Moves the story to a sample, which the session then follows.
     pub(in crate::tui) fn show_sample(&mut self, at: usize) {
         if let Some(player) = self.incident.shown_mut() {
-            player.playhead = Playhead::at(&player.known_run(&self.session), at);
+            player.playhead = Playhead::at(&player.known_run(&self.run.session), at);
         }
     }
 
     /// Returns whether the session must be simulated ahead to learn what the story tells next.
     fn must_simulate_ahead(&self) -> bool {
         let Some(player) = self.incident.shown() else { return false };
-        let is_stored = player.stored.is_some() && self.session.commands().is_empty();
+        let is_stored = player.stored.is_some() && self.run.session.commands().is_empty();
         self.user_controls_time()
             && !is_stored
-            && self.session.frontier().at <= player.incident.end()
+            && self.run.session.frontier().at <= player.incident.end()
     }
 
     /// Returns whether the session is at another sample than the story.
     fn is_out_of_sync(&self) -> bool {
-        !self.is_in_manual_mode() && self.shown_sample() != sample_at(self.session.clock())
+        !self.is_in_manual_mode() && self.shown_sample() != sample_at(self.run.session.clock())
     }
 
     pub(super) fn has_incident_work(&self) -> bool {
@@ -126,17 +126,17 @@ impl Lab {
         }
 
         // Seek over what has been simulated already, and then simulate a slice of the remainder.
-        let now = self.session.clock();
+        let now = self.run.session.clock();
         let target = time_of_sample(self.shown_sample());
-        let seek_time = target.min(self.session.frontier().at);
+        let seek_time = target.min(self.run.session.frontier().at);
         let is_far_behind = sample_at(seek_time) > sample_at(now) + LAG_MAX;
         if target < now || is_far_behind {
-            self.session.seek(Seek::Time(seek_time));
+            self.run.session.seek(Seek::Time(seek_time));
         }
-        self.session.advance_to(target.max(self.session.clock()), STEPS_PER_SLICE);
+        self.run.session.advance_to(target.max(self.run.session.clock()), STEPS_PER_SLICE);
 
         if let Some(player) = self.incident.shown_mut() {
-            player.session_sample = sample_at(self.session.clock());
+            player.session_sample = sample_at(self.run.session.clock());
         }
         true
     }
@@ -144,7 +144,8 @@ impl Lab {
     /// Brings the session to the playhead, if that takes little simulation. Returns whether it is
     /// there.
     pub(in crate::tui) fn catch_up_with_story(&mut self) -> bool {
-        let last_simulated = sample_at(self.session.frontier().at.max(self.session.clock()));
+        let last_simulated =
+            sample_at(self.run.session.frontier().at.max(self.run.session.clock()));
         while self.shown_sample() <= last_simulated + LAG_MAX && self.is_out_of_sync() {
             self.follow_story();
         }
@@ -158,14 +159,14 @@ impl Lab {
             return;
         }
 
-        let position_before = self.session.position();
+        let position_before = self.run.session.position();
         loop {
             let has_worked = self.do_slice_of_incident_work();
             if !has_worked || out_of_time() {
                 break;
             }
         }
-        if self.session.position() != position_before {
+        if self.run.session.position() != position_before {
             self.refresh();
         }
         self.complete_seek();
@@ -178,7 +179,7 @@ impl Lab {
             return true;
         }
         if self.must_simulate_ahead() {
-            let is_done = self.session.simulate_ahead(Instant(u64::MAX), STEPS_PER_SLICE);
+            let is_done = self.run.session.simulate_ahead(Instant(u64::MAX), STEPS_PER_SLICE);
             if !is_done {
                 return true;
             }
@@ -191,9 +192,9 @@ impl Lab {
         let user_controls_time = self.user_controls_time();
         let Some(player) = self.incident.shown_mut() else { return };
         let Some(target) = player.pending_seek else { return };
-        let run = player.known_run(&self.session);
+        let run = player.known_run(&self.run.session);
         let Some(destination) =
-            player.seek_destination(target, &run, &self.session, user_controls_time)
+            player.seek_destination(target, &run, &self.run.session, user_controls_time)
         else {
             return;
         };
@@ -209,7 +210,7 @@ impl Lab {
         if !user_controls_time {
             let at = time_of_sample(destination.at);
             self.seek(Seek::Time(at));
-            self.session.advance_to(at, u64::MAX);
+            self.run.session.advance_to(at, u64::MAX);
             self.refresh();
         }
         self.stop_at_end();
@@ -221,14 +222,14 @@ impl Lab {
         // A request always finishes its trip, but the next one starts only while the story plays.
         player.trip_us = match player.trip_us {
             Some(trip_us) if trip_us + real_us < TRIP_US => Some(trip_us + real_us),
-            _ if self.running => Some(0),
+            _ if self.run.running => Some(0),
             _ => None,
         };
 
-        if self.running && player.pending_seek.is_none() {
-            let run = player.known_run(&self.session);
-            let telling = player.telling(&self.session);
-            let Span(elapsed_us) = self.speed.due(real_us);
+        if self.run.running && player.pending_seek.is_none() {
+            let run = player.known_run(&self.run.session);
+            let telling = player.telling(&self.run.session);
+            let Span(elapsed_us) = self.run.speed.due(real_us);
             player.playhead.play(&run, telling, elapsed_us);
             self.stop_at_end();
         }
@@ -239,15 +240,15 @@ impl Lab {
         let user_controls_time = self.user_controls_time();
         let Some(player) = self.incident.shown_mut() else { return };
         if !user_controls_time {
-            if self.session.clock() >= player.incident.end() {
-                self.running = false;
+            if self.run.session.clock() >= player.incident.end() {
+                self.run.running = false;
             }
             return;
         }
 
         let is_over = player.playhead.is_over();
         if is_over {
-            self.running = false;
+            self.run.running = false;
             player.trip_us = None;
         }
         if player.page == Page::Chart && (is_over || player.playhead.is_at_comparison()) {

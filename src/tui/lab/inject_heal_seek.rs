@@ -30,7 +30,7 @@ impl Lab {
     /// Advances the run to `CLUSTER_READY_AT`, by which time the default cluster has a leader and
     /// serves clients.
     pub(in crate::tui) fn skip_first_second(&mut self) {
-        self.session.advance_to(CLUSTER_READY_AT, u64::MAX);
+        self.run.session.advance_to(CLUSTER_READY_AT, u64::MAX);
         self.refresh();
     }
 
@@ -41,20 +41,21 @@ impl Lab {
         self.note_command(&command);
 
         // Read the state of the run before the command changes it.
-        let first_new_record = self.session.next_record();
-        let starts_branch = self.session.in_past();
+        let first_new_record = self.run.session.next_record();
+        let starts_branch = self.run.session.in_past();
         let saved_commands = if starts_branch { self.saved_commands() } else { Vec::new() };
         let outdates_comparison = self.outdates_comparison(&command);
         // Setting a switch before any fault only prepares the run, and starts no attempt at a task.
-        let is_preparation = matches!(command, RunCommand::Set { .. }) && self.faults.is_empty();
+        let is_preparation =
+            matches!(command, RunCommand::Set { .. }) && self.run.faults.is_empty();
 
         if let Some(comparison) = self.comparison.as_deref_mut() {
-            comparison.apply(&self.session, command.clone());
+            comparison.apply(&self.run.session, command.clone());
         }
         if let Some(exercise) = self.exercise.as_deref_mut() {
-            self.running = exercise.apply(&mut self.session, command);
+            self.run.running = exercise.apply(&mut self.run.session, command);
         } else {
-            self.session.apply(command);
+            self.run.session.apply(command);
         }
         if outdates_comparison {
             self.restart_comparison();
@@ -70,7 +71,7 @@ impl Lab {
         self.limit_saved_to_common_prefix(&saved_commands);
         self.forget_old_branch(first_new_record);
         let announces_branch = !self.is_in_talk() && self.incident.shown().is_none();
-        announces_branch.then(|| self.session.branch().to_owned())
+        announces_branch.then(|| self.run.session.branch().to_owned())
     }
 
     /// Notes a command as an action of manual mode, or as the user's latest injection.
@@ -79,15 +80,19 @@ impl Lab {
         if self.is_in_manual_mode() || command.sentence().is_some() {
             self.add_undo_point();
         } else if is_plain_lab && matches!(command, RunCommand::Inject { .. }) {
-            self.pacing.last_injection = Some(self.session.clock());
+            self.pacing.last_injection = Some(self.run.session.clock());
         }
     }
 
     /// Returns whether the comparison run has to start again after `command`.
     fn outdates_comparison(&self, command: &RunCommand) -> bool {
         // The other run has this branch's later commands in its schedule.
-        let has_later_commands =
-            self.session.commands().last().is_some_and(|(at, _)| *at > self.session.clock());
+        let has_later_commands = self
+            .run
+            .session
+            .commands()
+            .last()
+            .is_some_and(|(at, _)| *at > self.run.session.clock());
         // A correlated fault hits a failure domain, and the other run's leader may be in another.
         let is_correlated =
             matches!(command, RunCommand::Inject { fault: FaultSpec::Correlated { .. }, .. });
@@ -104,7 +109,8 @@ impl Lab {
 
     /// Lists the faults that [`Lab::heal`] would heal.
     pub(crate) fn selected_faults(&self) -> Vec<FaultId> {
-        let selection = if self.has_own_selection() { self.selection } else { Selection::Nothing };
+        let selection =
+            if self.has_own_selection() { self.run.selection } else { Selection::Nothing };
         match selection {
             Selection::Member(node) => self.faults_on_node(node),
             Selection::Link(from, to) => {
@@ -113,20 +119,23 @@ impl Lab {
                 // Most faults that a user injects with a link selected are applied to that node.
                 if link_faults.is_empty() { self.faults_on_node(from) } else { link_faults }
             }
-            Selection::Nothing | Selection::Record(_) => match self.unhealed_faults().next_back() {
-                Some(latest) => vec![latest.id],
-                None => Vec::new(),
-            },
+            Selection::Nothing | Selection::Record(_) => {
+                match self.run.unhealed_faults().next_back() {
+                    Some(latest) => vec![latest.id],
+                    None => Vec::new(),
+                }
+            }
         }
     }
 
     fn faults_on_node(&self, node: Address) -> Vec<FaultId> {
-        let faults = self.unhealed_faults().filter(|fault| self.is_fault_on(fault, node));
+        let faults = self.run.unhealed_faults().filter(|fault| self.is_fault_on(fault, node));
         faults.map(|fault| fault.id).collect()
     }
 
     fn faults_on_link(&self, from: Address, to: Address) -> Vec<FaultId> {
-        let links = self.snapshot.links.iter().filter(|link| link.from == from && link.to == to);
+        let links =
+            self.run.snapshot.links.iter().filter(|link| link.from == from && link.to == to);
         links.map(|link| link.fault).collect()
     }
 
@@ -143,8 +152,8 @@ impl Lab {
     /// Returns whether a fault acts on a node or on one of its links, or has the node as its
     /// target.
     fn is_fault_on(&self, fault: &Fault, address: Address) -> bool {
-        let node = self.snapshot.nodes.iter().find(|node| node.address == address);
-        let mut faulty_links = self.snapshot.links.iter().filter(|link| link.fault == fault.id);
+        let node = self.run.snapshot.nodes.iter().find(|node| node.address == address);
+        let mut faulty_links = self.run.snapshot.links.iter().filter(|link| link.fault == fault.id);
 
         let acts_on_node = node.is_some_and(|node| node.faults.contains(&fault.id));
         let acts_on_link = faulty_links.any(|link| link.from == address || link.to == address);
@@ -154,11 +163,12 @@ impl Lab {
 
     /// Heals every fault. Returns a message for the user.
     pub(crate) fn heal_all(&mut self) -> Option<String> {
-        self.last_target = None;
+        self.run.last_target = None;
 
         // The harm of an incident's own faults outlives them, so only the user's are healed.
         let is_incident = self.repairable_incident().is_some();
         let ids: Vec<FaultId> = self
+            .run
             .unhealed_faults()
             .filter(|fault| !is_incident || fault.origin == Origin::User)
             .map(|fault| fault.id)
@@ -189,7 +199,7 @@ impl Lab {
         if self.is_in_exercise() || disk == CrashDurability::UnsyncedLost {
             return None;
         }
-        if !self.is_down(node) || self.stays_down_without_crashes(node) {
+        if !self.run.is_down(node) || self.stays_down_without_crashes(node) {
             return None;
         }
 
@@ -212,12 +222,12 @@ impl Lab {
     /// Lists the unhealed crash faults whose only target is `node`.
     fn crashes_of(&self, node: Address) -> Vec<FaultId> {
         let mut crashes = Vec::new();
-        for fault in self.unhealed_faults() {
+        for fault in self.run.unhealed_faults() {
             let is_crash = matches!(
                 fault.spec.inner(),
                 FaultSpec::CrashStop { .. } | FaultSpec::CrashRecovery { .. }
             );
-            if is_crash && self.session.targets_of(fault.id) == Some(&[node]) {
+            if is_crash && self.run.session.targets_of(fault.id) == Some(&[node]) {
                 crashes.push(fault.id);
             }
         }
@@ -226,7 +236,7 @@ impl Lab {
 
     /// Heals a node's crashes in a copy of the run, and returns whether it is still down there.
     fn stays_down_without_crashes(&self, node: Address) -> bool {
-        let mut trial = self.session.clone();
+        let mut trial = self.run.session.clone();
         for crash in self.crashes_of(node) {
             trial.apply(RunCommand::Heal(crash));
         }
@@ -237,7 +247,7 @@ impl Lab {
     pub(super) fn restart_advice(&self, fault: &FaultSpec) -> Option<String> {
         let FaultSpec::CrashRecovery { node: Target::Node(node), .. } = *fault else { return None };
         let mut causes = Vec::new();
-        for cause in self.unhealed_faults() {
+        for cause in self.run.unhealed_faults() {
             let spec = cause.spec.inner();
             let takes_nodes_down = FaultEffect::from_fault(spec) == FaultEffect::NodesDown
                 || matches!(spec, FaultSpec::FullDisk { .. });
@@ -245,7 +255,7 @@ impl Lab {
                 causes.push(cause.id);
             }
         }
-        if causes.is_empty() || !self.is_down(node) {
+        if causes.is_empty() || !self.run.is_down(node) {
             return None;
         }
         let ids = english::list(&causes, "and");
@@ -264,10 +274,10 @@ impl Lab {
 
     /// Pauses playback and steps forward by one event. Returns `false` if there are no more events.
     pub(crate) fn forwards(&mut self) -> bool {
-        self.running = false;
-        let moved = self.session.step();
+        self.run.running = false;
+        let moved = self.run.session.step();
         if let Some(exercise) = self.exercise.as_deref_mut() {
-            exercise.judge(&self.session);
+            exercise.judge(&self.run.session);
         }
         self.select_newest();
         moved
@@ -275,19 +285,19 @@ impl Lab {
 
     /// Pauses playback and steps back by one event. Returns `false` at the start of the run.
     pub(crate) fn backwards(&mut self) -> bool {
-        self.running = false;
-        let moved = self.session.back();
+        self.run.running = false;
+        let moved = self.run.session.back();
         self.select_newest();
         moved
     }
 
     /// Seeks to a position in the run and pauses there.
     pub(crate) fn seek(&mut self, to: Seek) -> bool {
-        self.running = false;
+        self.run.running = false;
         // A user who rewinds wants to see the slow motion again.
         self.pacing.last_injection = None;
-        let moved = self.session.seek(to);
-        self.pacing.wait = Wait::starting_at(self.session.next_record());
+        let moved = self.run.session.seek(to);
+        self.pacing.wait = Wait::starting_at(self.run.session.next_record());
         self.select_newest();
         moved
     }
@@ -301,8 +311,9 @@ impl Lab {
 
     /// Like `next_milestone`, but returns `None` and stays in place if `meter` stops the search.
     pub(crate) fn next_milestone_unless_stopped(&mut self, meter: &Meter) -> Option<bool> {
-        let position = self.session.position().steps;
+        let position = self.run.session.position().steps;
         let is_already_simulated = self
+            .run
             .session
             .milestones()
             .rev()
@@ -313,8 +324,8 @@ impl Lab {
         }
 
         // Search in a copy, which a stop can discard.
-        let is_in_past = position < self.session.frontier().steps;
-        let mut ahead = self.session.clone();
+        let is_in_past = position < self.run.session.frontier().steps;
+        let mut ahead = self.run.session.clone();
         if is_in_past {
             ahead.seek(Seek::End);
         }
@@ -327,8 +338,8 @@ impl Lab {
         if is_in_past {
             self.seek(Seek::End);
         }
-        self.session = ahead;
-        self.running = false;
+        self.run.session = ahead;
+        self.run.running = false;
         self.select_newest();
         Some(is_found)
     }
@@ -354,27 +365,27 @@ impl Lab {
     /// Selects the last record before the current position, so that all panes highlight what just
     /// happened.
     fn select_newest(&mut self) {
-        self.event = self.session.next_record().0.checked_sub(1).map(EventId);
-        self.scroll = 0;
+        self.run.event = self.run.session.next_record().0.checked_sub(1).map(EventId);
+        self.panes.scroll = 0;
     }
 
     /// Switches to the branch of the run's history at `index`, positioned at its latest simulated
     /// event. Returns the branch's name.
     pub(crate) fn switch_branch(&mut self, index: usize) -> &str {
-        self.running = false;
+        self.run.running = false;
         let saved_commands = self.saved_commands();
-        self.session.switch_branch(index);
+        self.run.session.switch_branch(index);
         self.limit_saved_to_common_prefix(&saved_commands);
         self.restart_comparison();
 
         // The selected event and the explanations belong to the previous branch.
-        self.event = None;
+        self.run.event = None;
         self.explanations.clear();
         self.cancel_analysis();
 
         self.mark_all_logged();
         self.refresh();
-        self.session.branch()
+        self.run.session.branch()
     }
 }
 
@@ -406,18 +417,19 @@ impl Lab {
         bounds.until = None;
         let step_start = bounds.from;
 
-        if self.event.is_some() || !matches!(command, RunCommand::Inject { .. }) {
+        if self.run.event.is_some() || !matches!(command, RunCommand::Inject { .. }) {
             return;
         }
         let rewind_to = self.last_election_or_input().max(step_start);
-        if rewind_to < self.session.clock() {
-            self.session.seek(Seek::Time(rewind_to));
+        if rewind_to < self.run.session.clock() {
+            self.run.session.seek(Seek::Time(rewind_to));
         }
     }
 
     /// Returns the time of the most recent election or external input, such as an injected fault.
     fn last_election_or_input(&self) -> Instant {
-        self.past_milestones()
+        self.run
+            .past_milestones()
             .find(|milestone| matches!(milestone.kind(), Kind::Election | Kind::Input))
             .map_or(Instant::ZERO, |milestone| milestone.at)
     }

@@ -4,11 +4,13 @@
 //! This module finds out which of them the user has tried, and starts the next. `hint` prompts the
 //! user to do so.
 
+use std::collections::BTreeSet;
+
 use faultlab_analysis::narration::lab_experiments::{
     self, Comparison, LabExperiment, ProtocolExperiments,
 };
 use faultlab_lab::assessment::{AssessedFault, Assessment};
-use faultlab_lab::{Fault, RunCommand};
+use faultlab_lab::{Fault, Origin, RunCommand};
 use faultlab_protocols::faults;
 
 use super::{Lab, new_branch_message};
@@ -24,6 +26,8 @@ pub(super) struct TourProgress {
     pub compared_fault: Option<Fault>,
     /// The failure classes tried in earlier runs, if the user has restarted as the hint suggested.
     pub classes_before_restart: Vec<&'static str>,
+    /// The digit keys of the failure classes that the user injected in any earlier run.
+    pub earlier_classes: BTreeSet<char>,
 }
 
 impl TourProgress {
@@ -41,9 +45,30 @@ pub(super) struct ShownLabExperiment {
 }
 
 impl Lab {
+    /// Returns the digit keys of the fault classes that the user has injected, in this run or
+    /// earlier.
+    pub(crate) fn injected_classes(&self) -> BTreeSet<char> {
+        let mut digits = self.tour_progress.earlier_classes.clone();
+        for (fault, _) in &self.run.faults {
+            if fault.origin == Origin::User {
+                digits.insert(faults::class(&fault.spec).digit);
+            }
+        }
+        digits
+    }
+
+    /// Counts the classes that the user has injected up to the run `earlier` as tried.
+    pub(crate) fn remember_classes_of(&mut self, earlier: &Lab) {
+        self.tour_progress.earlier_classes = earlier.injected_classes();
+    }
+
     /// Returns the protocol's experiments, if this run offers them.
     pub(crate) fn tour(&self) -> Option<&'static ProtocolExperiments> {
-        if self.user_controls_time() { ProtocolExperiments::offered(&self.session) } else { None }
+        if self.user_controls_time() {
+            ProtocolExperiments::offered(&self.run.session)
+        } else {
+            None
+        }
     }
 
     /// Returns whether `fault` counts as the experiment: it is the experiment's own fault, or a
@@ -89,11 +114,11 @@ impl Lab {
         if self.tour().is_none() {
             return Err(NO_TOUR);
         }
-        let run = Assessment::with_scene(&self.session, &self.snapshot);
+        let run = self.run.assessment();
         let Some(next) = self.untried_lab_experiment(&run) else {
             return Err("This run has had both experiments. Restart it, or change the protocol.");
         };
-        if self.has_fault() {
+        if self.run.has_fault() {
             return Err(
                 "Another fault would spoil the experiment. Wait for it to end, or heal it.",
             );
@@ -105,18 +130,17 @@ impl Lab {
     pub(crate) fn begin_lab_experiment(&mut self) -> Option<String> {
         let fault = self.next_lab_experiment().ok()?.fault.clone();
 
-        let settled_at =
-            lab_experiments::settled_at(&Assessment::with_scene(&self.session, &self.snapshot));
+        let settled_at = lab_experiments::settled_at(&self.run.assessment());
         // A rewound run still has the user's later commands scheduled. Stop before the first.
-        let start = self.before_next_input(settled_at).max(self.session.clock());
-        self.session.advance_to(start, u64::MAX);
-        if let Some(reason) = self.session.refusal(&fault) {
+        let start = self.before_next_input(settled_at).max(self.run.session.clock());
+        self.run.session.advance_to(start, u64::MAX);
+        if let Some(reason) = self.run.session.refusal(&fault) {
             return Some(reason);
         }
 
         self.reset_target();
-        self.running = true;
-        self.event = None;
+        self.run.running = true;
+        self.run.event = None;
         let new_branch = self.apply(RunCommand::Inject { fault, heal_after: None });
         new_branch.map(|branch| new_branch_message(&branch))
     }
@@ -126,10 +150,10 @@ impl Lab {
     /// it is the defence against the fault's class.
     pub(super) fn suggested_comparison(&self, run: &Assessment<'_>) -> Option<&'static Comparison> {
         // A lesson, a talk and a scenario with scheduled faults are meant to show something else.
-        if !self.user_controls_time() || !self.session.scenario().faults.is_empty() {
+        if !self.user_controls_time() || !self.run.session.scenario().faults.is_empty() {
             return None;
         }
-        let tour = ProtocolExperiments::of(&self.session)?;
+        let tour = ProtocolExperiments::of(&self.run.session)?;
         let latest = run.faults.last()?;
         if self.has_script_lines_after(&latest.fault) {
             return None;
@@ -148,7 +172,7 @@ impl Lab {
     /// Returns whether a script line after `fault` does more than move the clock. Such a line may,
     /// for example, drop a message that a run with a defence never sends.
     fn has_script_lines_after(&self, fault: &Fault) -> bool {
-        let later_inputs = self.session.journal().iter().filter(|timed| timed.at > fault.at);
+        let later_inputs = self.run.session.journal().iter().filter(|timed| timed.at > fault.at);
         let mut lines = later_inputs.filter_map(|timed| timed.input.script_line());
         lines.any(|line| !line.sentence.only_moves_clock())
     }

@@ -39,11 +39,11 @@ impl Lab {
     /// Returns the newest fault that is not healed, if it has had no effect.
     fn latent_fault(&self) -> Option<LatentFault<'_>> {
         let (fault, status) =
-            self.faults.iter().rfind(|(_, status)| *status != FaultStatus::Healed)?;
+            self.run.faults.iter().rfind(|(_, status)| *status != FaultStatus::Healed)?;
         if *status != FaultStatus::Latent {
             return None;
         }
-        let targets = self.session.targets_of(fault.id)?;
+        let targets = self.run.session.targets_of(fault.id)?;
         let node = *targets.iter().find(|target| target.is_node())?;
         Some(LatentFault { fault, node })
     }
@@ -52,7 +52,7 @@ impl Lab {
     fn search_for(&self, fault: &Fault) -> Option<&TriggerSearch> {
         let search = &self.trigger_search;
         let is_current = search.fault.as_ref() == Some(fault)
-            && search.command_count == self.session.commands().len();
+            && search.command_count == self.run.session.commands().len();
         is_current.then_some(search)
     }
 
@@ -63,7 +63,7 @@ impl Lab {
             self.is_in_manual_mode() || self.is_comparing() || self.incident.shown().is_some();
         let shows_advice = self.user_controls_time() && !is_other_view;
         // Most faults act within milliseconds, so the search waits to see whether this one does.
-        let has_waited = self.session.clock() >= fault.at + TOLERATED_AFTER;
+        let has_waited = self.run.session.clock() >= fault.at + TOLERATED_AFTER;
         shows_advice && has_waited && !self.search_for(fault).is_some_and(TriggerSearch::is_over)
     }
 
@@ -76,10 +76,10 @@ impl Lab {
 
         let failed = self.search_for(fault).map_or(0, |search| search.failed);
         let trigger = Trigger::ALL[failed];
-        let works = trigger.activates(&self.session, fault.id, node);
+        let works = trigger.activates(&self.run.session, fault.id, node);
         self.trigger_search = TriggerSearch {
             fault: Some(fault.clone()),
-            command_count: self.session.commands().len(),
+            command_count: self.run.session.commands().len(),
             failed: if works { failed } else { failed + 1 },
             found: works.then_some(trigger),
         };

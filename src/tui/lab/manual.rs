@@ -91,7 +91,7 @@ pub(in crate::tui) struct SelectedMessage {
 impl Lab {
     /// Returns whether the run moves only when the user says so.
     pub(in crate::tui) fn is_in_manual_mode(&self) -> bool {
-        self.session.is_directed() && self.user_controls_time()
+        self.run.session.is_directed() && self.user_controls_time()
     }
 
     /// Returns whether Enter plays the script, instead of delivering the selected message.
@@ -99,41 +99,42 @@ impl Lab {
         if self.manual.selected.is_some() {
             return false;
         }
-        self.has_next_line() || self.session.director().is_some_and(|director| !director.is_manual)
+        self.has_next_line()
+            || self.run.session.director().is_some_and(|director| !director.is_manual)
     }
 
     /// Returns whether a script is in control, and has lines left.
     pub(in crate::tui) fn has_next_line(&self) -> bool {
-        if self.session.director().is_some_and(|director| !director.pending_lines.is_empty()) {
+        if self.run.session.director().is_some_and(|director| !director.pending_lines.is_empty()) {
             return true;
         }
         // The next input may be a sentence that the user has typed. It is a line of the script only
         // if the script has one at that time.
-        let Some(next) = self.session.next_input() else { return false };
+        let Some(next) = self.run.session.next_input() else { return false };
         next.input.script_line().is_some()
-            && self.session.scenario().script_lines().any(|line| line.at.0 == next.at.0)
+            && self.run.session.scenario().script_lines().any(|line| line.at.0 == next.at.0)
     }
 
     pub(in crate::tui) fn is_quiet(&self) -> bool {
-        self.session.director().is_none_or(Director::is_quiet)
+        self.run.session.director().is_none_or(Director::is_quiet)
     }
 
     /// Pauses a new run of a script before its first action.
     pub(in crate::tui) fn skip_script_setup(&mut self) {
-        let has_started = self.session.position().steps > 0;
-        if has_started || !self.session.scenario().is_scripted() || !self.user_controls_time() {
+        let has_started = self.run.session.position().steps > 0;
+        if has_started || !self.run.session.scenario().is_scripted() || !self.user_controls_time() {
             return;
         }
-        self.session.advance_to(self.session.clock(), u64::MAX);
+        self.run.session.advance_to(self.run.session.clock(), u64::MAX);
         self.step_while_director(is_starting);
-        self.running = false;
+        self.run.running = false;
         self.refresh();
     }
 
     /// Steps the run for as long as it has a director that meets `condition`, and can move.
     fn step_while_director(&mut self, condition: fn(&Director) -> bool) {
-        while self.session.director().is_some_and(condition) {
-            if !self.session.step() {
+        while self.run.session.director().is_some_and(condition) {
+            if !self.run.session.step() {
                 break;
             }
         }
@@ -141,15 +142,15 @@ impl Lab {
 
     /// Returns the selected node or client.
     pub(in crate::tui) fn selected_member(&self) -> Address {
-        match self.selection {
+        match self.run.selection {
             Selection::Member(member) => member,
             _ => self.target_node().unwrap_or(Address::Node(1)),
         }
     }
 
     pub(in crate::tui) fn selected_message(&self) -> Option<SelectedMessage> {
-        let waiting = self.session.waiting();
-        let next_arrival = self.session.director()?.next_arrival();
+        let waiting = self.run.session.waiting();
+        let next_arrival = self.run.session.director()?.next_arrival();
         let last_index = waiting.len().checked_sub(1)?;
         let index = match self.manual.selected {
             Some(selected) => selected.min(last_index),
@@ -164,7 +165,7 @@ impl Lab {
     /// Returns the pattern that matches only the waiting message at `index`.
     fn pattern_naming(&self, waiting: &[Waiting], index: usize) -> Pattern {
         let Waiting { from, to, detail, .. } = waiting[index];
-        let naming = self.session.naming();
+        let naming = self.run.session.naming();
         let label = message_label::name(&detail);
         let name = if naming.refers_to(label, &detail) { label } else { detail.kind.name };
         let pattern = Pattern { rank: None, name: name.to_owned(), from: Some(from), to: Some(to) };
@@ -178,7 +179,7 @@ impl Lab {
     }
 
     pub(in crate::tui) fn read_sentence(&self, text: &str) -> Result<Sentence, String> {
-        self.session.try_sentence(text).map_err(|error| {
+        self.run.session.try_sentence(text).map_err(|error| {
             format!("{}; expected {}.", english::capitalised(&error.message), error.expected)
         })
     }
@@ -186,16 +187,16 @@ impl Lab {
     /// Carries out a sentence, or says why it would do nothing.
     pub(in crate::tui) fn apply_sentence(&mut self, text: &str) -> Result<(), String> {
         let sentence = self.read_sentence(text)?;
-        if !self.session.is_directed() && sentence != Sentence::StopClock {
+        if !self.run.session.is_directed() && sentence != Sentence::StopClock {
             self.apply(RunCommand::Script(Sentence::StopClock));
         }
         self.apply(RunCommand::Script(sentence.clone()));
 
-        self.running = matches!(sentence, Sentence::Wait(_) | Sentence::StartClock);
-        self.event = None;
-        self.jump = None;
+        self.run.running = matches!(sentence, Sentence::Wait(_) | Sentence::StartClock);
+        self.run.event = None;
+        self.run.jump = None;
         if sentence != Sentence::StartClock {
-            self.shows_detail_panes = false;
+            self.panes.are_shown = false;
             self.comparison = None;
         }
         self.finish_step();
@@ -219,9 +220,9 @@ impl Lab {
     /// Makes the current position one that `undo` returns to, and discards what was undone.
     pub(in crate::tui) fn begin_action(&mut self) {
         let saved = self.saved_commands();
-        self.session.forget_undone();
+        self.run.session.forget_undone();
         self.limit_saved_to_common_prefix(&saved);
-        let next_record = self.session.next_record();
+        let next_record = self.run.session.next_record();
         self.explanations.retain(|chain| chain.finding.event < next_record);
         self.add_undo_point();
     }
@@ -229,26 +230,26 @@ impl Lab {
     /// Records an undo point. Unlike `begin_action`, this keeps what was undone.
     pub(super) fn add_undo_point(&mut self) {
         self.manual.history.push(UndoPoint {
-            steps: self.session.position().steps,
+            steps: self.run.session.position().steps,
             selected: self.manual.selected,
-            next_record: self.session.next_record(),
+            next_record: self.run.session.next_record(),
         });
         self.manual.reset_diagram();
     }
 
     /// Returns the first record of the user's latest action, or else of the script's current line.
     pub(in crate::tui) fn action_start(&self) -> EventId {
-        let moves = self.session.position().steps;
+        let moves = self.run.session.position().steps;
         let before_action = self.manual.history.iter().rfind(|point| point.steps < moves);
         let action_start = before_action.map(|point| point.next_record);
-        let line_start = self.session.director().and_then(start_of_current_line);
-        action_start.max(line_start).unwrap_or(self.session.next_record())
+        let line_start = self.run.session.director().and_then(start_of_current_line);
+        action_start.max(line_start).unwrap_or(self.run.session.next_record())
     }
 
     /// Takes back the user's latest action, or else the latest command or move of a script. Returns
     /// whether the run has moved.
     pub(in crate::tui) fn undo(&mut self) -> bool {
-        let position = self.session.position();
+        let position = self.run.session.position();
         self.manual.history.retain(|point| point.steps < position.steps);
         self.manual.reset_diagram();
 
@@ -260,7 +261,7 @@ impl Lab {
 
         // A slide's lines are commands from before the lab was opened, and so are not in the
         // history.
-        let latest_command = self.session.commands().iter().rfind(|(at, _)| *at <= position.at);
+        let latest_command = self.run.session.commands().iter().rfind(|(at, _)| *at <= position.at);
         if let Some((at, command)) = latest_command
             && *command != RunCommand::Script(Sentence::StopClock)
         {
@@ -269,7 +270,7 @@ impl Lab {
         }
 
         // Take back one move of the script, but never the start of its nodes.
-        if self.session.director().is_some_and(is_past_setup) {
+        if self.run.session.director().is_some_and(is_past_setup) {
             return self.seek(Seek::Steps(position.steps - 1));
         }
         false
@@ -278,7 +279,7 @@ impl Lab {
     /// Delivers the next message, or begins the next line. Returns `false` if there is neither.
     pub(in crate::tui) fn step_message(&mut self) -> bool {
         let has_next = !self.is_quiet() || self.has_next_line();
-        let has_moved = if has_next { self.session.step() } else { false };
+        let has_moved = if has_next { self.run.session.step() } else { false };
         self.finish_step();
         has_moved
     }
@@ -292,10 +293,10 @@ impl Lab {
     /// Plays until nothing is in flight, so that thinking time is never simulated.
     pub(super) fn play_messages(&mut self, real_us: u64) {
         self.pacing.last_injection = None;
-        if let Some(director) = self.session.director()
+        if let Some(director) = self.run.session.director()
             && let Clock::RunningUntil(end) = director.clock
         {
-            self.session.advance_to(end, STEPS_PER_SLICE);
+            self.run.session.advance_to(end, STEPS_PER_SLICE);
         } else {
             self.deliver_due_messages(real_us);
         }
@@ -303,8 +304,8 @@ impl Lab {
         // A comparison has no keys for single messages, so it plays on.
         if self.is_quiet() && self.is_comparing() {
             self.play_on();
-        } else if self.is_quiet() || self.is_over() {
-            self.running = false;
+        } else if self.is_quiet() || self.run.is_over() {
+            self.run.running = false;
             self.manual.played_us = 0;
         }
         self.refresh();
@@ -313,7 +314,7 @@ impl Lab {
     /// Delivers one tick's share of the messages in flight, so that they all take `ROUND_US`.
     fn deliver_due_messages(&mut self, real_us: u64) {
         let messages_per_round =
-            self.snapshot.flights.len().clamp(ROUND_MESSAGES_MIN, ROUND_MESSAGES_MAX) as u64;
+            self.run.snapshot.flights.len().clamp(ROUND_MESSAGES_MIN, ROUND_MESSAGES_MAX) as u64;
         let message_us = ROUND_US / messages_per_round;
         self.manual.played_us += real_us.min(ROUND_US);
         while self.manual.played_us >= message_us && self.is_in_manual_mode() && !self.is_quiet() {
@@ -325,9 +326,9 @@ impl Lab {
     /// Begins the next line of the script, or else starts the clock.
     pub(super) fn play_on(&mut self) {
         if self.step_message() {
-            self.running = true;
+            self.run.running = true;
         } else {
-            self.running = self.resume().is_ok();
+            self.run.running = self.resume().is_ok();
         }
     }
 
@@ -335,7 +336,7 @@ impl Lab {
     pub(in crate::tui) fn leave_manual(&mut self) {
         let stop = RunCommand::Script(Sentence::StopClock);
         let has_only_stopped =
-            self.session.commands().last().is_some_and(|(_, command)| *command == stop);
+            self.run.session.commands().last().is_some_and(|(_, command)| *command == stop);
         // Undo the stop, and discard it so that it is not left in the run's commands.
         if has_only_stopped {
             while self.is_in_manual_mode() {
@@ -352,14 +353,14 @@ impl Lab {
 
     /// Lets the timers run again.
     pub(in crate::tui) fn resume(&mut self) -> Result<(), String> {
-        if let Some(director) = self.session.director()
+        if let Some(director) = self.run.session.director()
             && (director.is_manual || !director.pending_lines.is_empty() || !director.is_quiet())
         {
             return self.apply_sentence(&Sentence::StartClock.to_string());
         }
         // A script that is over starts the clock itself, which leaves nothing to save.
         self.begin_action();
-        self.running = self.session.step();
+        self.run.running = self.run.session.step();
         Ok(())
     }
 }

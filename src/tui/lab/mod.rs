@@ -41,6 +41,7 @@ mod recap;
 mod recap_title;
 pub(crate) mod remedy_search;
 pub(crate) mod repair;
+mod run;
 mod saved;
 mod script_warning;
 pub(crate) mod setting_form;
@@ -50,7 +51,6 @@ mod subject;
 mod time_travel;
 mod waiting;
 
-use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 use choose_overview::Viewpoint;
@@ -58,75 +58,39 @@ use comparison_run::ComparisonView;
 use faultlab_analysis::causes::attribution::Attribution;
 use faultlab_analysis::causes::{CauseAnalysis, Chain};
 use faultlab_analysis::narration::subject::Subject;
-use faultlab_course::talks::homework_grading;
-use faultlab_lab::assessment::Assessment;
 use faultlab_lab::incidents::{self, Incident};
-use faultlab_lab::{Fault, FaultStatus, Kind, Milestone, Origin, RUN_MAX, Session};
-use faultlab_protocols::faults;
-use faultlab_protocols::oracles::{Finding, Signal};
-use faultlab_sim::{Address, EventId, Instant, Span, WorldSnapshot};
+use faultlab_lab::{Kind, Milestone, Session};
+use faultlab_protocols::oracles::Finding;
+use faultlab_sim::{EventId, Instant};
 use follower::Follower;
 pub(crate) use inject_heal_seek::PlaybackBounds;
 pub(super) use inject_heal_seek::new_branch_message;
 pub(super) use lab_experiments::NO_TOUR;
 pub(super) use manual::SelectedMessage;
-use playback_speed::PlaybackSpeed;
+use panes::Panes;
 use remedy_search::RemedySearch;
+pub use run::Run;
+use saved::Saved;
 use status_line::StatusLine;
 use waiting::Wait;
 
 use super::overview::Picture;
-use super::overview::cluster::playback::{CROSSING_US, Playback};
-use super::views::view_inputs::{GLOW, Pane, Selection};
+use super::overview::cluster::playback::Playback;
+use super::views::view_inputs::Pane;
 use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::lab::explained::Explanations;
 use crate::tui::lab::incident_player::{IncidentMode, IncidentPlayer};
 
-/// Playback stops after this many trace records, because record IDs have 32 bits.
-const RECORDS_MAX: u32 = 4_000_000_000;
-/// Maximum virtual time for which a message is on screen. Without this limit, each frame at a high
-/// speed would read much of the trace.
-const MESSAGE_LINGER_MAX: Span = Span::millis(600);
-
 /// An open run and its display state.
 #[derive(Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each says one thing of what is shown")]
 pub struct Lab {
-    /// Private, because a lesson, talk or comparison must hear of each change.
-    session: Session,
+    pub run: Run,
+    pub(crate) panes: Panes,
+    saved: Saved,
     /// The run's display name.
     pub name: String,
-    /// Whether playback is running.
-    pub running: bool,
-    /// The playback speed.
-    pub speed: PlaybackSpeed,
-    /// Whether the detail panes (events, clients, inspector and log) are shown instead of the
-    /// single-diagram overview.
-    pub(crate) shows_detail_panes: bool,
     /// The diagram that the overview shows.
     pub(crate) picture: Picture,
-    /// The pane with the keyboard focus.
-    pub(crate) focus: Pane,
-    /// Whether the focused pane is maximised.
-    pub(crate) zoomed: bool,
-    /// The selected fault target. With no selection, faults target the leader or else the first
-    /// node.
-    pub selection: Selection,
-    /// The node hit by the last fault that the user injected without selecting a target. It remains
-    /// the default target while it runs, even after a failover.
-    pub(crate) last_target: Option<Address>,
-    /// Number of user commands, from the first, that are already saved. If the run has more
-    /// commands than this, leaving it requires confirmation.
-    pub(crate) saved_commands: usize,
-    /// Number of simulation steps that are already saved. In manual mode, delivering a message adds
-    /// steps but no command.
-    saved_steps: u64,
-    /// Whether the run solved its homework when it was opened or saved.
-    has_saved_solution: bool,
-    /// The selected trace record, if any.
-    pub event: Option<EventId>,
-    /// How far the focused pane is scrolled, in rows.
-    pub(crate) scroll: usize,
     /// The explanations (causal chains from fault to failure) that the user has requested, newest
     /// first.
     pub explanations: Vec<Chain>,
@@ -138,10 +102,6 @@ pub struct Lab {
     pub(crate) remedy_search: Option<RemedySearch>,
     /// Whether the user's last action was to heal a fault. Repeating it at once heals all faults.
     pub(crate) healed_just_now: bool,
-    /// A snapshot of the simulated nodes, links and messages, refreshed after each change.
-    pub snapshot: WorldSnapshot,
-    /// The faults so far, each with its status.
-    pub faults: Vec<(Fault, FaultStatus)>,
     /// The status line, which describes the latest significant event.
     pub status_line: StatusLine,
     /// The comparison run, if any: a copy of this run with one change, shown side by side.
@@ -169,14 +129,8 @@ pub struct Lab {
     pacing: Pacing,
     tour_progress: lab_experiments::TourProgress,
     trigger_search: latent_fault::TriggerSearch,
-    /// The time that a jump into the future has yet to reach.
-    pub(super) jump: Option<Instant>,
     pub(super) limits: RecordingLimits,
     pub(super) talk_runs: TalkRuns,
-    /// The digit keys of the fault classes that the user injected in earlier runs.
-    pub(super) earlier_classes: BTreeSet<char>,
-    /// Whether the inspector was opened from the overview, to which Esc then returns.
-    pub(super) is_inspecting: bool,
     pub(super) manual: manual::ManualState,
 }
 
@@ -219,33 +173,19 @@ pub(super) struct TalkRuns {
 impl Lab {
     /// Opens a session and starts playback.
     pub fn new(session: Session, name: String) -> Lab {
-        let speed = PlaybackSpeed::fitting(session.scenario());
         let mut lab = Lab {
-            snapshot: session.snapshot(),
-            faults: session.faults(),
             first_unlogged: session.next_record(),
+            saved: Saved::up_to(&session),
+            run: Run::new(session),
+            name,
+            panes: Panes::default(),
+            picture: Picture::Cluster,
             why: Explanations::default(),
             pacing: Pacing::default(),
             tour_progress: lab_experiments::TourProgress::default(),
             trigger_search: latent_fault::TriggerSearch::default(),
-            jump: None,
             limits: RecordingLimits { attribution_events: u64::MAX, horizon: None, end: None },
             talk_runs: TalkRuns::default(),
-            saved_commands: session.commands().len(),
-            saved_steps: session.frontier().steps,
-            has_saved_solution: homework_grading::is_solved(&session),
-            session,
-            name,
-            running: true,
-            speed,
-            shows_detail_panes: false,
-            picture: Picture::Cluster,
-            focus: Pane::Grid,
-            zoomed: false,
-            selection: Selection::Nothing,
-            last_target: None,
-            event: None,
-            scroll: 0,
             explanations: Vec::new(),
             attribution: Attribution::default(),
             analysis: None,
@@ -260,11 +200,9 @@ impl Lab {
             exercise: None,
             talk_bounds: None,
             incident: IncidentMode::None,
-            earlier_classes: BTreeSet::new(),
-            is_inspecting: false,
             manual: manual::ManualState::default(),
         };
-        if let Some(incident) = incidents::of(lab.session.scenario()) {
+        if let Some(incident) = incidents::of(lab.run.session.scenario()) {
             lab.show_as_incident(incident);
         }
         lab.refresh();
@@ -273,14 +211,14 @@ impl Lab {
 
     /// Returns the simulation session, for reading only.
     pub const fn session(&self) -> &Session {
-        &self.session
+        &self.run.session
     }
 
     /// Simulates up to `until` without playing, as `Session::advance_to` does. Tests and
     /// screenshots use this to reach a moment.
     #[cfg(feature = "testing")]
     pub fn simulate_to(&mut self, until: Instant, steps_max: u64) -> bool {
-        self.session.advance_to(until, steps_max)
+        self.run.session.advance_to(until, steps_max)
     }
 
     /// Shows the run in the incident view, paused.
@@ -290,21 +228,21 @@ impl Lab {
         if self.incident.shown().is_some_and(|player| std::ptr::eq(player.incident, incident)) {
             return;
         }
-        self.incident = IncidentMode::Shown(Box::new(IncidentPlayer::new(incident, &self.session)));
+        self.incident =
+            IncidentMode::Shown(Box::new(IncidentPlayer::new(incident, &self.run.session)));
         // A speaker may first want to introduce the story.
-        self.running = false;
+        self.run.running = false;
     }
 
     /// Refreshes the cached data used for drawing. Call this after each change.
     pub fn refresh(&mut self) {
-        self.snapshot = self.session.snapshot();
-        self.faults = self.session.faults();
+        self.run.refresh();
 
         self.check_narration();
         self.drop_outdated_shots();
         self.advance_talk_runs();
         if self.marks_causes() {
-            self.attribution.follow(&Assessment::with_scene(&self.session, &self.snapshot));
+            self.attribution.follow(&self.run.assessment());
         } else {
             self.attribution = Attribution::default();
         }
@@ -312,10 +250,10 @@ impl Lab {
         self.log_new_milestones();
         self.status_line = status_line::newest(self);
         if let Some(player) = self.incident.shown_mut() {
-            player.sync(&self.session);
+            player.sync(&self.run.session);
         }
         if let Some(exercise) = self.exercise.as_deref_mut() {
-            exercise.refresh(&self.session);
+            exercise.refresh(&self.run.session);
         }
     }
 
@@ -326,7 +264,7 @@ impl Lab {
             return;
         }
         for (_, run) in &mut self.talk_runs.others {
-            run.advance_to(self.session.clock().max(run.clock()), u64::MAX);
+            run.advance_to(self.run.session.clock().max(run.clock()), u64::MAX);
         }
     }
 
@@ -338,14 +276,14 @@ impl Lab {
         if are_causes_named || self.incident.shown().is_some() {
             return false;
         }
-        !self.faults.is_empty()
+        !self.run.faults.is_empty()
     }
 
     pub(super) fn toggle_running(&mut self) {
-        self.running.toggle();
-        if self.running {
-            self.event = None;
-            self.scroll = 0;
+        self.run.running.toggle();
+        if self.run.running {
+            self.run.event = None;
+            self.panes.scroll = 0;
             if self.is_in_manual_mode() && self.is_quiet() {
                 self.play_on();
             }
@@ -354,8 +292,8 @@ impl Lab {
 
     /// Returns whether there is work to do without user input.
     pub(crate) fn is_busy(&self) -> bool {
-        self.running
-            || self.jump.is_some()
+        self.run.running
+            || self.run.jump.is_some()
             || self.pacing.narrator.is_searching()
             || self.why.is_waiting
             || self.analysis.is_some()
@@ -370,7 +308,7 @@ impl Lab {
     pub(crate) fn waits_for_other(&self) -> bool {
         self.comparison
             .as_deref()
-            .is_some_and(|comparison| !comparison.has_caught_up_with(&self.session))
+            .is_some_and(|comparison| !comparison.has_caught_up_with(&self.run.session))
     }
 
     /// Advances playback and background work by `real_us` microseconds of wall-clock time. Work
@@ -384,72 +322,24 @@ impl Lab {
         self.advance_attribution(out_of_time);
     }
 
-    /// Returns whether the run has reached its maximum length. The limit exists because the client
-    /// history that the oracles need grows with the run.
-    pub(crate) fn is_over(&self) -> bool {
-        let is_long = self.session.clock() >= Instant(RUN_MAX.0);
-        is_long || self.session.next_record() > EventId(RECORDS_MAX)
-    }
-
     /// Returns whether the lesson has paused the run to wait for the learner.
     pub(crate) fn is_paused_by_exercise(&self) -> bool {
         self.exercise.as_deref().is_some_and(|exercise| !exercise.lets_time_run())
     }
 
-    /// Returns the least simulated time for which a message is on screen, so that the eye can
-    /// follow it.
-    pub(crate) fn glow(&self) -> Span {
-        if self.running { self.speed.within(CROSSING_US).min(MESSAGE_LINGER_MAX) } else { GLOW }
-    }
-
     /// Returns whether the overview shows the sequence diagram.
     pub(crate) fn shows_sequence_diagram(&self) -> bool {
-        !self.shows_detail_panes && matches!(self.picture, Picture::SpaceTime(_))
+        !self.panes.are_shown && matches!(self.picture, Picture::SpaceTime(_))
     }
 
     /// Switches the overview to the diagram `picture`. If `picture` is already shown, switches back
     /// to the cluster diagram.
     pub(super) fn toggle_diagram(&mut self, picture: Picture) {
         let is_shown =
-            !self.shows_detail_panes && discriminant(&self.picture) == discriminant(&picture);
+            !self.panes.are_shown && discriminant(&self.picture) == discriminant(&picture);
         self.picture = if is_shown { Picture::Cluster } else { picture };
-        self.shows_detail_panes = false;
-        self.focus = Pane::Grid;
-    }
-
-    /// Returns the leader with the highest epoch among the nodes that are not down.
-    pub fn leader(&self) -> Option<Address> {
-        self.snapshot.leader()
-    }
-
-    /// Returns the digit keys of the fault classes that the user has injected, in this run or
-    /// earlier.
-    pub(crate) fn injected_classes(&self) -> BTreeSet<char> {
-        let mut digits = self.earlier_classes.clone();
-        for (fault, _) in &self.faults {
-            if fault.origin == Origin::User {
-                digits.insert(faults::class(&fault.spec).digit);
-            }
-        }
-        digits
-    }
-
-    /// Returns whether any fault has not been healed.
-    pub(crate) fn has_fault(&self) -> bool {
-        self.faults.iter().any(|(_, status)| *status != FaultStatus::Healed)
-    }
-
-    /// Iterates over the faults that have not been healed, oldest first.
-    fn unhealed_faults(&self) -> impl DoubleEndedIterator<Item = &Fault> {
-        let unhealed = self.faults.iter().filter(|(_, status)| *status != FaultStatus::Healed);
-        unhealed.map(|(fault, _)| fault)
-    }
-
-    /// Iterates over the milestones (notable events, such as a fault or an election) before the
-    /// current position, newest first.
-    fn past_milestones(&self) -> impl Iterator<Item = &Milestone> {
-        let next_record = self.session.next_record();
-        self.session.milestones().rev().skip_while(move |milestone| milestone.record >= next_record)
+        self.panes.are_shown = false;
+        self.panes.focus = Pane::Grid;
     }
 
     /// Returns the error or failure that the `w` (why) key explains.
@@ -457,22 +347,17 @@ impl Lab {
     /// Prefers the one raised at the selected trace record, then the one that the overview shows,
     /// then the latest failure, and then the last error.
     pub(crate) fn finding_in_question(&self) -> Option<Finding> {
-        if let Some(selected) = self.selected_finding() {
+        if let Some(selected) = self.run.selected_finding() {
             return Some(selected.clone());
         }
-        let run = Assessment::with_scene(&self.session, &self.snapshot);
+        let run = self.run.assessment();
         self.subject().question(&run).or_else(|| Subject::default().question(&run))
-    }
-
-    pub(crate) fn selected_finding(&self) -> Option<&Finding> {
-        let mut raised = self.session.signals().filter_map(Signal::raised);
-        raised.find(|finding| Some(finding.event) == self.event)
     }
 
     /// Writes the run's new milestones (elections, faults, errors and failures) to the program's
     /// log, with their virtual time.
     fn log_new_milestones(&mut self) {
-        let newest_first = self.session.milestones().rev();
+        let newest_first = self.run.session.milestones().rev();
         let unlogged: Vec<&Milestone> = newest_first
             .take_while(|milestone| milestone.record >= self.first_unlogged)
             .filter(|milestone| milestone.kind() != Kind::Commit)
@@ -481,14 +366,14 @@ impl Lab {
             log::info!(target: "engine", "t={} {milestone}", milestone.at);
         }
 
-        if let Some(newest) = self.session.milestones().next_back() {
+        if let Some(newest) = self.run.session.milestones().next_back() {
             self.first_unlogged = self.first_unlogged.max(EventId(newest.record.0 + 1));
         }
     }
 
     /// Skips logging for all trace records so far, for example after switching branches.
     pub(super) fn mark_all_logged(&mut self) {
-        self.first_unlogged = self.session.next_record();
+        self.first_unlogged = self.run.session.next_record();
     }
 
     pub(crate) const fn is_in_exercise(&self) -> bool {

@@ -166,24 +166,24 @@ fn next_progress(narration: &Narration, now: Instant, shown_us: u64) -> Option<P
 impl Lab {
     /// Returns the latest fault or repair, if a walkthrough may follow it.
     fn latest_change(&self) -> Option<LatestChange> {
-        let tour = ProtocolExperiments::of(&self.session)?;
-        let change = FaultChange::latest(&self.session)?;
+        let tour = ProtocolExperiments::of(&self.run.session)?;
+        let change = FaultChange::latest(&self.run.session)?;
 
         // A scenario that schedules a fault and also changes settings is about those settings.
-        if !change.fault.is_users() && !tour.has_default_settings(&self.session) {
+        if !change.fault.is_users() && !tour.has_default_settings(&self.run.session) {
             return None;
         }
         // A recording has time for a walkthrough only if the run has a single input.
-        if self.limits.is_recording_with_end() && self.session.journal().len() != 1 {
+        if self.limits.is_recording_with_end() && self.run.session.journal().len() != 1 {
             return None;
         }
 
         let mut later_inputs =
-            self.session.past_inputs().iter().filter(|timed| timed.at > change.at);
+            self.run.session.past_inputs().iter().filter(|timed| timed.at > change.at);
         let is_overtaken = later_inputs.any(|timed| {
             timed.input.script_line().is_none_or(|cue| !cue.sentence.only_moves_clock())
         });
-        Some(LatestChange { change, branch: self.session.branch().to_owned(), is_overtaken })
+        Some(LatestChange { change, branch: self.run.session.branch().to_owned(), is_overtaken })
     }
 
     /// Returns whether the latest fault or repair ends in a verdict.
@@ -195,9 +195,9 @@ impl Lab {
     /// walkthrough.
     pub(super) fn check_narration(&mut self) {
         let latest = self.latest_change();
-        let now = self.session.clock();
+        let now = self.run.session.clock();
         let is_late = latest.as_ref().is_some_and(|latest| {
-            latest.is_overtaken || now > horizon(&latest.change, &self.session)
+            latest.is_overtaken || now > horizon(&latest.change, &self.run.session)
         });
 
         // If the user has rewound to before events that were missed, search for them after all.
@@ -212,7 +212,7 @@ impl Lab {
         }
         let Some(latest) = latest else { return };
         if is_late {
-            let walkthrough = Walkthrough::without_events(&self.session, latest.change.clone());
+            let walkthrough = Walkthrough::without_events(&self.run.session, latest.change.clone());
             self.pacing.narrator.begin(walkthrough, now);
         } else {
             self.pacing.narrator.search = Some(self.walkthrough_search(&latest.change));
@@ -223,13 +223,13 @@ impl Lab {
 
     /// Prepares the search for the events that follow `change`. It ends before the next input.
     fn walkthrough_search(&self, change: &FaultChange) -> Search {
-        let history = self.session.fault_history(change.fault.id);
+        let history = self.run.session.fault_history(change.fault.id);
         let first_record = match history.healed {
             Some(healed) if change.is_repair => healed.record,
             _ => history.injected,
         };
 
-        let mut end = horizon(change, &self.session);
+        let mut end = horizon(change, &self.run.session);
         // Do not look beyond a recording that ends before the fault does. If a node restarts only
         // after the recording, for example, show just its crash.
         if let Some(recording_end) = self.limits.end
@@ -239,14 +239,14 @@ impl Lab {
             end = end.min(recording_end);
         }
         Search {
-            forecast: Forecast::since(&self.session, first_record),
+            forecast: Forecast::since(&self.run.session, first_record),
             end: self.before_next_input(end),
         }
     }
 
     /// Returns `at`, or the last instant before the next input if that is earlier.
     pub(super) fn before_next_input(&self, at: Instant) -> Instant {
-        match self.session.next_input() {
+        match self.run.session.next_input() {
             Some(input) => at.min(Instant(input.at.0.saturating_sub(1))),
             None => at,
         }
@@ -258,7 +258,7 @@ impl Lab {
         let Some(Search { forecast, end }) = &mut narrator.search else { return };
         let Some(LatestChange { change, .. }) = &narrator.examined else { return };
 
-        let steps_max = self.session.position().steps + STEPS_MAX;
+        let steps_max = self.run.session.position().steps + STEPS_MAX;
         while forecast.end() < *end && forecast.steps() < steps_max {
             forecast.extend(*end);
             if out_of_time() {
@@ -277,7 +277,7 @@ impl Lab {
             self.pacing.follower.focus.headline = None;
         }
         narrator.shots = shots;
-        narrator.begin(walkthrough, self.session.clock());
+        narrator.begin(walkthrough, self.run.session.clock());
         // The fault has been on the screen throughout the search.
         narrator.shown_us = waited_us;
     }
@@ -304,15 +304,15 @@ impl Lab {
         };
         // Keep showing a transaction that committed on one node and aborted on another, unless
         // another input is scheduled.
-        let is_pinned = self.session.facts().runs_transactions
+        let is_pinned = self.run.session.facts().runs_transactions
             && narration.walkthrough.is_unsafe
-            && self.session.next_input().is_none();
+            && self.run.session.next_input().is_none();
         narration.controls_picture() || is_pinned
     }
 
     /// Returns the time to which this tick of the walkthrough plays.
     pub(super) fn play_walkthrough(&mut self, real_us: u64) -> Option<Instant> {
-        let now = self.session.clock();
+        let now = self.run.session.clock();
         if self.pacing.narrator.is_searching() {
             self.play_shot(None, 0);
             return Some(now);
@@ -326,7 +326,7 @@ impl Lab {
         }
 
         // Participants remember how a transaction ended, so its picture never goes out of date.
-        let keeps_last_shot = self.session.facts().runs_transactions
+        let keeps_last_shot = self.run.session.facts().runs_transactions
             && (walkthrough.lab_experiment.is_some() || walkthrough.is_unsafe);
         let are_events_read = *progress == Progress::StepsShown(walkthrough.events.len())
             && narrator.shown_us >= LAST_EVENT_US;
@@ -347,7 +347,7 @@ impl Lab {
         if !keeps_last_shot {
             self.leave_shots();
         }
-        self.speed.catch_up(gap, HURRY_US);
+        self.run.speed.catch_up(gap, HURRY_US);
         // Cover the gap in `HURRY_US`, but never play slower than real time.
         let tick = Span(gap.0.max(HURRY_US) * real_us / HURRY_US);
         Some(verdict_at.min(now + tick))

@@ -23,31 +23,31 @@ impl Lab {
     pub(crate) fn turned(&self, dial: &Dial, direction: Direction) -> Option<Dial> {
         // Some of the protocol's numbers limit each other, so one may have to move with the dial,
         // as a heartbeat does with a timeout.
-        let partners = numbers::protocol_paths(&self.session.scenario().protocol);
-        dial.turned(direction, &Settings::of(&self.session), &partners)
+        let partners = numbers::protocol_paths(&self.run.session.scenario().protocol);
+        dial.turned(direction, &Settings::of(&self.run.session), &partners)
     }
 
     /// Opens the comparison for a dial, at a time by which the change has had an effect.
     pub(crate) fn compare_dial(&mut self, dial: Dial) -> Option<()> {
-        self.compare_settings(&Settings::of(&self.session), &dial.text())?;
+        self.compare_settings(&Settings::of(&self.run.session), &dial.text())?;
         self.compared.dial = Some(dial);
 
-        let last_fault_at = self.faults.last().map_or(Instant::ZERO, |(fault, _)| fault.at);
+        let last_fault_at = self.run.faults.last().map_or(Instant::ZERO, |(fault, _)| fault.at);
         let verdict_at = last_fault_at + VERDICT_PERIOD;
         let may_skip =
-            self.user_controls_time() && !self.is_in_manual_mode() && !self.session.in_past();
-        if may_skip && self.jump.is_none() && verdict_at > self.session.clock() {
-            self.jump = Some(verdict_at);
+            self.user_controls_time() && !self.is_in_manual_mode() && !self.run.session.in_past();
+        if may_skip && self.run.jump.is_none() && verdict_at > self.run.session.clock() {
+            self.run.jump = Some(verdict_at);
         }
         Some(())
     }
 
     /// Returns the incident with the dial's value, at the same moment.
     pub(crate) fn incident_with(&self, dial: Dial) -> Option<Lab> {
-        let mut lab = self.changed_incident(&Settings::of(&self.session), &dial.text())?;
+        let mut lab = self.changed_incident(&Settings::of(&self.run.session), &dial.text())?;
         lab.incident.shown_mut()?.pending_seek = Some(SeekTarget::Sample(self.shown_sample()));
         lab.compared.dial = Some(dial);
-        lab.running = self.running;
+        lab.run.running = self.run.running;
         Some(lab)
     }
 }

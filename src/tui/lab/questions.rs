@@ -223,7 +223,7 @@ impl Lab {
     /// Returns whether the open page stays empty until its reruns are done. With several faults,
     /// the trace alone may suggest one that the first page has just ruled out.
     pub(crate) fn is_cause_withheld(&self) -> bool {
-        self.why.questions.page > 0 && self.faults.len() > 1 && self.analysis.is_some()
+        self.why.questions.page > 0 && self.run.faults.len() > 1 && self.analysis.is_some()
     }
 
     /// Lists the sentences of the open page that can be selected.

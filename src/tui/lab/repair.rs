@@ -120,13 +120,14 @@ impl Lab {
         let has_repairs = !player.incident.no_repair.is_empty();
         let user_may_act =
             self.user_controls_time() && !self.is_comparing() && !self.is_in_manual_mode();
-        let is_measurable = player.incident.can_measure(self.session.scenario());
+        let is_measurable = player.incident.can_measure(self.run.session.scenario());
         (has_repairs && user_may_act && is_measurable).then_some(player)
     }
 
     /// Returns whether the key for healing repairs an incident. The user's own faults come first.
     pub(crate) fn heals_by_repair(&self) -> bool {
-        let mut active = self.faults.iter().filter(|(_, status)| *status != FaultStatus::Healed);
+        let mut active =
+            self.run.faults.iter().filter(|(_, status)| *status != FaultStatus::Healed);
         let has_user_fault = active.any(|(fault, _)| fault.origin == Origin::User);
         self.repairable_incident().is_some() && !has_user_fault
     }
@@ -140,9 +141,9 @@ impl Lab {
         let player = self.incident.player()?;
 
         // While the story is shown, the present is where its playhead is.
-        let whole_run = player.known_run(&self.session);
+        let whole_run = player.known_run(&self.run.session);
         let (now, run) = if self.incident.is_parked() {
-            (self.session.clock(), whole_run)
+            (self.run.session.clock(), whole_run)
         } else {
             let sample = self.shown_sample().min(whole_run.current_sample());
             (time_of_sample(sample), whole_run.told_up_to(player.playhead.steps_told))
@@ -150,7 +151,7 @@ impl Lab {
 
         let at = now + DELAY;
         let past = run.until(sample_at(now));
-        let next_repair = past.next_repair(self.session.scenario(), at);
+        let next_repair = past.next_repair(self.run.session.scenario(), at);
         Some(next_repair.map(|(repair, scenario)| Offer { repair, scenario, at, past }))
     }
 
@@ -158,7 +159,7 @@ impl Lab {
     pub(crate) fn repaired(&self, offer: Offer) -> Option<Lab> {
         let old_player = self.incident.player()?;
         let Offer { repair, scenario, at, past } = offer;
-        let session = self.session.repeated_in(scenario, at);
+        let session = self.run.session.repeated_in(scenario, at);
 
         let mut repairs = match &old_player.repairs {
             Some(earlier) => earlier.with_changes(earlier.other_changes.clone()),
@@ -170,7 +171,7 @@ impl Lab {
 
         let mut lab = Lab::new(session, self.name.clone());
         lab.restart_as(self);
-        lab.selection = self.selection;
+        lab.run.selection = self.run.selection;
         lab.show_as_incident(old_player.incident);
         let player = lab.incident.shown_mut()?;
         player.repairs = Some(repairs);
@@ -179,8 +180,8 @@ impl Lab {
 
         if self.incident.is_parked() {
             lab.incident.swap();
-            lab.jump = Some(at);
-            lab.running = true;
+            lab.run.jump = Some(at);
+            lab.run.running = true;
         } else {
             player.pending_seek = Some(SeekTarget::Opening);
             lab.complete_seek();

@@ -1,10 +1,32 @@
 //! Tracks how much of a run has been saved.
 
 use faultlab_course::talks::homework_grading::is_solved;
-use faultlab_lab::{Replay, RunCommand};
+use faultlab_lab::{Replay, RunCommand, Session};
 use faultlab_sim::Instant;
 
 use super::Lab;
+
+/// How much of a run is saved, or was there when it was opened.
+#[derive(Debug)]
+pub(super) struct Saved {
+    /// The number of the user's commands, from the first.
+    commands: usize,
+    /// The number of simulation steps. In manual mode, delivering a message adds steps but no
+    /// command.
+    steps: u64,
+    /// Whether that part of the run solves the task that its session came with.
+    is_solution: bool,
+}
+
+impl Saved {
+    pub(super) fn up_to(session: &Session) -> Saved {
+        Saved {
+            commands: session.commands().len(),
+            steps: session.frontier().steps,
+            is_solution: is_solved(session),
+        }
+    }
+}
 
 impl Lab {
     /// Returns whether closing the run, and any that it has replaced, would lose the user's work.
@@ -18,22 +40,22 @@ impl Lab {
         if self.is_in_exercise() {
             return false;
         }
-        let command_count = self.session.commands().len();
-        let has_new_commands = command_count > self.saved_commands;
+        let command_count = self.run.session.commands().len();
+        let has_new_commands = command_count > self.saved.commands;
         // In manual mode, delivering a message is a simulation step but not a command.
         let has_new_deliveries = command_count > 0
-            && self.session.director().is_some_and(|director| director.is_manual)
-            && self.session.frontier().steps > self.saved_steps;
+            && self.run.session.director().is_some_and(|director| director.is_manual)
+            && self.run.session.frontier().steps > self.saved.steps;
         // A solution takes time to show its effect, so it may be new although its commands are not.
-        let has_new_solution = !self.has_saved_solution && is_solved(&self.session);
+        let has_new_solution = !self.saved.is_solution && is_solved(&self.run.session);
         has_new_commands || has_new_deliveries || has_new_solution
     }
 
     /// Records the unsaved runs of homework among this run and those that it has replaced.
     pub(in crate::tui) fn unsaved_homework(&self) -> Vec<Replay> {
         std::iter::successors(Some(self), |lab| lab.lineage.earlier.as_deref())
-            .filter(|lab| lab.session.homework().is_some() && lab.has_unsaved_actions())
-            .map(|lab| Replay::of(&lab.session))
+            .filter(|lab| lab.run.session.homework().is_some() && lab.has_unsaved_actions())
+            .map(|lab| Replay::of(&lab.run.session))
             .collect()
     }
 
@@ -44,22 +66,20 @@ impl Lab {
 
     pub(in crate::tui) fn mark_saved(&mut self) {
         self.lineage.was_saved = true;
-        self.saved_commands = self.session.commands().len();
-        self.saved_steps = self.session.frontier().steps;
-        self.has_saved_solution = is_solved(&self.session);
+        self.saved = Saved::up_to(&self.run.session);
     }
 
     /// Returns the commands that are saved, to compare with those of another branch.
     pub(super) fn saved_commands(&self) -> Vec<(Instant, RunCommand)> {
-        self.session.commands().iter().take(self.saved_commands).cloned().collect()
+        self.run.session.commands().iter().take(self.saved.commands).cloned().collect()
     }
 
     /// Counts as saved only what the current branch has in common with the `saved` commands.
     pub(super) fn limit_saved_to_common_prefix(&mut self, saved: &[(Instant, RunCommand)]) {
-        let pairs = saved.iter().zip(self.session.commands());
-        self.saved_commands = pairs.take_while(|(old, current)| old == current).count();
-        if self.saved_commands < saved.len() {
-            self.saved_steps = 0;
+        let pairs = saved.iter().zip(self.run.session.commands());
+        self.saved.commands = pairs.take_while(|(old, current)| old == current).count();
+        if self.saved.commands < saved.len() {
+            self.saved.steps = 0;
         }
     }
 }

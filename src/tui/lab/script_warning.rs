@@ -27,13 +27,13 @@ impl Lab {
         let mut settings = overrides::settings(text).flat_map(overrides::parts);
         let sets_duration = settings.any(|(_, value)| parse_range(value.trim_matches('"')).is_ok());
         // A timer has changed only if a duration was set, and it is a setting of the protocol.
-        if !sets_duration || other_scenario.protocol == self.session.scenario().protocol {
+        if !sets_duration || other_scenario.protocol == self.run.session.scenario().protocol {
             return None;
         }
 
-        let (first_fault, _) = self.faults.first()?;
-        let injected = self.session.fault_history(first_fault.id).injected;
-        let begun_lines = &self.session.director()?.begun;
+        let (first_fault, _) = self.run.faults.first()?;
+        let injected = self.run.session.fault_history(first_fault.id).injected;
+        let begun_lines = &self.run.session.director()?.begun;
         let (cue, _) = begun_lines.iter().find(|(cue, first_record)| {
             *first_record > injected && fires_node_timer(&cue.sentence)
         })?;
@@ -56,7 +56,7 @@ impl Lab {
         let misses: Vec<_> =
             if is_settled { director.idle_lines().collect() } else { director.misses.clone() };
 
-        let idle_in_this_run = self.session.director().map_or_default(idle_sentences);
+        let idle_in_this_run = self.run.session.director().map_or_default(idle_sentences);
         let acts_in_this_run = |line: usize| {
             sentence_of_line(director, line)
                 .is_some_and(|sentence| !idle_in_this_run.contains(&sentence))

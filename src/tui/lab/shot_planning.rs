@@ -48,7 +48,7 @@ impl Lab {
         let is_forecast_ready = self.extend_forecast(out_of_time);
 
         let follower = &mut self.pacing.follower;
-        let needs_shot = follower.next.is_none() && follower.is_finished(self.session.clock());
+        let needs_shot = follower.next.is_none() && follower.is_finished(self.run.session.clock());
         if needs_shot {
             follower.forecast_us += real_us;
             if is_forecast_ready || follower.forecast_us >= FORECAST_US {
@@ -61,16 +61,16 @@ impl Lab {
 
     /// Works on the forecast. Returns whether it reaches far enough.
     fn extend_forecast(&mut self, out_of_time: &mut dyn FnMut() -> bool) -> bool {
-        let now = self.session.clock();
+        let now = self.run.session.clock();
         let horizon = now + self.forecast_period();
-        let steps_ahead = STEPS_AHEAD + STEPS_AHEAD_PER_NODE * self.snapshot.nodes.len() as u64;
-        let steps_max = self.session.position().steps + steps_ahead;
+        let steps_ahead = STEPS_AHEAD + STEPS_AHEAD_PER_NODE * self.run.snapshot.nodes.len() as u64;
+        let steps_max = self.run.session.position().steps + steps_ahead;
 
         let follower = &mut self.pacing.follower;
         if follower.forecast.as_ref().is_some_and(|forecast| forecast.end() < now) {
             follower.forecast = None;
         }
-        let forecast = follower.forecast.get_or_insert_with(|| Forecast::of(&self.session));
+        let forecast = follower.forecast.get_or_insert_with(|| Forecast::of(&self.run.session));
 
         while forecast.end() < horizon && forecast.steps() < steps_max {
             forecast.extend(horizon);
@@ -83,23 +83,27 @@ impl Lab {
 
     /// Returns how far the forecast has to look ahead.
     fn forecast_period(&self) -> Span {
-        if self.session.facts().acts_over_seconds {
+        if self.run.session.facts().acts_over_seconds {
             return SLOW_HORIZON;
         }
-        let healthy_period = Span(self.session.usual_message_delay().0 * HEALTHY_HORIZON_DELAYS);
-        if self.faults.is_empty() { healthy_period } else { FAULTY_HORIZON.max(healthy_period) }
+        let healthy_period =
+            Span(self.run.session.usual_message_delay().0 * HEALTHY_HORIZON_DELAYS);
+        if self.run.faults.is_empty() { healthy_period } else { FAULTY_HORIZON.max(healthy_period) }
     }
 
     /// Plans the next shot. Returns `None` if there is none, or it is not worth the user's wait.
     fn plan_shot(&mut self, limits: Limits) -> Option<Shot> {
-        let now = self.session.clock();
+        let now = self.run.session.clock();
         self.pacing.follower.forecast.as_mut()?.forget_before(now);
         let follower = &self.pacing.follower;
 
         let involved = self.involved_nodes();
         let newest_target = involved.first().copied();
-        let mut topic =
-            self.session.diagram(&self.snapshot, newest_target).and_then(|diagram| diagram.topic);
+        let mut topic = self
+            .run
+            .session
+            .diagram(&self.run.snapshot, newest_target)
+            .and_then(|diagram| diagram.topic);
         let is_topic_unsafe = topic.is_some_and(|topic| self.is_member_unsafe(topic));
         // In a membership protocol, a new fault moves the topic to its target, unless the current
         // topic is a member that was wrongly declared dead.
@@ -138,9 +142,9 @@ impl Lab {
     /// healed faults count too.
     fn involved_nodes(&self) -> Vec<Address> {
         let mut nodes = Vec::new();
-        for (fault, status) in self.faults.iter().rev() {
+        for (fault, status) in self.run.faults.iter().rev() {
             let is_involved = *status != FaultStatus::Healed || self.pacing.follower.is_outdated;
-            if is_involved && let Some(targets) = self.session.targets_of(fault.id) {
+            if is_involved && let Some(targets) = self.run.session.targets_of(fault.id) {
                 nodes.extend_from_slice(targets);
             }
         }
@@ -151,7 +155,7 @@ impl Lab {
     fn is_member_unsafe(&self, topic: Topic) -> bool {
         let Topic::Member(node) = topic else { return false };
         let member = Subject::Node(Address::Node(node));
-        let findings = self.session.active_findings();
+        let findings = self.run.session.active_findings();
         findings.iter().any(|finding| finding.subject == member && finding.is_safety())
     }
 }

@@ -35,17 +35,17 @@ impl StatusLine {
 /// Describes the latest significant event up to the current position.
 pub(crate) fn newest(lab: &Lab) -> StatusLine {
     let Some(milestone) = newest_milestone(lab) else {
-        let description = match lab.session.custom_protocol() {
+        let description = match lab.run.session.custom_protocol() {
             Some(custom) => custom.description(),
-            None => lab.session.scenario().protocol.entry().introduction,
+            None => lab.run.session.scenario().protocol.entry().introduction,
         };
         return StatusLine::styled(StyleRole::Text, description.to_owned());
     };
 
     let event = describe_milestone(lab, milestone);
-    let hint = if !lab.faults.is_empty() {
+    let hint = if !lab.run.faults.is_empty() {
         String::new()
-    } else if let Some(planned) = event_glyphs::next_planned(&lab.session) {
+    } else if let Some(planned) = event_glyphs::next_planned(&lab.run.session) {
         format!(" {planned}")
     } else {
         " Press 1-9 to inject a fault.".to_owned()
@@ -56,11 +56,16 @@ pub(crate) fn newest(lab: &Lab) -> StatusLine {
 /// Finds the latest notable event (milestone) other than a routine commit. An injected fault takes
 /// precedence over the state change or error that it causes at the same instant.
 fn newest_milestone(lab: &Lab) -> Option<&Milestone> {
-    let position = lab.session.position().steps;
-    let mut notable =
-        lab.session.milestones().rev().skip_while(|milestone| milestone.steps > position).filter(
-            |milestone| milestone.kind() != Kind::Commit && !milestone.is_mislabelled(&lab.session),
-        );
+    let position = lab.run.session.position().steps;
+    let mut notable = lab
+        .run
+        .session
+        .milestones()
+        .rev()
+        .skip_while(|milestone| milestone.steps > position)
+        .filter(|milestone| {
+            milestone.kind() != Kind::Commit && !milestone.is_mislabelled(&lab.run.session)
+        });
 
     let newest = notable.next()?;
     if !matches!(newest.kind(), Kind::ProcessState | Kind::Error) {
@@ -77,7 +82,7 @@ fn describe_milestone(lab: &Lab, milestone: &Milestone) -> StatusLine {
             (StyleRole::Leader, format!("{leader} is elected leader for {epoch_name} {epoch}."))
         }
         MilestoneEvent::Elected { leader, role, epoch_name, epoch } => {
-            let role = lab.session.scenario().protocol.entry().terminology.role(*role);
+            let role = lab.run.session.scenario().protocol.entry().terminology.role(*role);
             (StyleRole::Leader, format!("{leader} is the {role} of {epoch_name} {epoch}."))
         }
         MilestoneEvent::Suspects(leader, about) => (
@@ -115,15 +120,15 @@ fn describe_milestone(lab: &Lab, milestone: &Milestone) -> StatusLine {
 }
 
 fn fault_label(lab: &Lab, id: FaultId) -> String {
-    match lab.faults.iter().find(|(fault, _)| fault.id == id) {
-        Some((fault, _)) => fault_descriptions::fault(&lab.session, fault),
+    match lab.run.faults.iter().find(|(fault, _)| fault.id == id) {
+        Some((fault, _)) => fault_descriptions::fault(&lab.run.session, fault),
         None => "a fault".to_owned(),
     }
 }
 
 fn describe_injection(lab: &Lab, id: FaultId) -> String {
     let label = fault_label(lab, id);
-    let Some((fault, status)) = lab.faults.iter().find(|(fault, _)| fault.id == id) else {
+    let Some((fault, status)) = lab.run.faults.iter().find(|(fault, _)| fault.id == id) else {
         return format!("Fault {id}: {label}. ");
     };
     let class = faults::class(&fault.spec).title();
@@ -140,7 +145,7 @@ fn describe_finding(
     grade: Severity,
     subject: Subject,
 ) -> StatusLine {
-    let message = lab.session.signals().find_map(|signal| match signal {
+    let message = lab.run.session.signals().find_map(|signal| match signal {
         Signal::Raised(finding)
             if finding.event == milestone.record
                 && finding.property == property
@@ -150,7 +155,7 @@ fn describe_finding(
         }
         _ => None,
     });
-    let message = lab.session.rename(message.unwrap_or(""));
+    let message = lab.run.session.rename(message.unwrap_or(""));
 
     let (style, word) = match grade {
         Severity::Deviation => (StyleRole::Error, "Error"),

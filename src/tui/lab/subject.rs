@@ -46,7 +46,7 @@ impl Lab {
     pub(crate) fn subject(&self) -> Subject {
         let mut subject = self.with_summary(|summary| summary.subject);
         let focus = &self.pacing.follower.focus;
-        if self.running && focus.headline.is_some() && focus.headline_finding.is_some() {
+        if self.run.running && focus.headline.is_some() && focus.headline_finding.is_some() {
             subject.finding.clone_from(&focus.headline_finding);
         }
         subject
@@ -62,7 +62,7 @@ impl Lab {
         if self.has_reached_goal()
             && let Some(finding) = &subject.finding
             && findings.last().is_none_or(|last| last.event < finding.event)
-            && self.snapshot.now <= finding.at + self.session.usual_message_delay()
+            && self.run.snapshot.now <= finding.at + self.run.session.usual_message_delay()
         {
             findings.push(finding);
         }
@@ -71,9 +71,11 @@ impl Lab {
         if event.is_some_and(|event| event != latest.event) {
             return Vec::new();
         }
-        let Some(latest_citation) = Citation::of(&self.session, latest) else { return Vec::new() };
+        let Some(latest_citation) = Citation::of(&self.run.session, latest) else {
+            return Vec::new();
+        };
         let mut citations: Vec<Citation> =
-            earlier.iter().filter_map(|finding| Citation::of(&self.session, finding)).collect();
+            earlier.iter().filter_map(|finding| Citation::of(&self.run.session, finding)).collect();
         citations.push(latest_citation);
         citations
     }
@@ -81,6 +83,6 @@ impl Lab {
     /// Returns whether the subject is not known yet, because the run or its walkthrough is on its
     /// way.
     pub(crate) fn is_subject_pending(&self) -> bool {
-        self.jump.is_some() || self.pacing.narrator.is_searching()
+        self.run.jump.is_some() || self.pacing.narrator.is_searching()
     }
 }

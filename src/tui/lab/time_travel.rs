@@ -20,12 +20,12 @@ const PLAY_OUT: Span = Span::secs(1);
 impl Lab {
     /// Skips ahead if the run is playing a fault that is too new to have had its effect.
     pub(crate) fn play_out_injection(&mut self) {
-        if !self.running || self.pacing.narrator.has_verdict() {
+        if !self.run.running || self.pacing.narrator.has_verdict() {
             return;
         }
         let Some(injected_at) = self.pacing.last_injection else { return };
         let played_out_at = injected_at + PLAY_OUT;
-        if played_out_at > self.session.clock() {
+        if played_out_at > self.run.session.clock() {
             self.go_to(played_out_at);
         }
     }
@@ -33,7 +33,7 @@ impl Lab {
     /// Returns whether the step keys skip routine events. They do not in the views that list every
     /// event, nor in a lesson, whose text counts on single steps.
     pub(crate) fn skips_routine(&self) -> bool {
-        !self.shows_detail_panes && !self.shows_sequence_diagram() && !self.is_in_exercise()
+        !self.panes.are_shown && !self.shows_sequence_diagram() && !self.is_in_exercise()
     }
 
     /// Steps forward. Returns a message for the user if there was nothing to step to.
@@ -57,15 +57,15 @@ impl Lab {
 
     /// Pauses at the next event that matters. Returns `false` if there is none within reach.
     pub(crate) fn next_key_event(&mut self) -> bool {
-        let limit = self.session.clock() + SEARCH_PERIOD;
+        let limit = self.run.session.clock() + SEARCH_PERIOD;
         for _ in 0..SEARCH_STEPS_MAX {
-            let first_new_record = self.session.next_record();
+            let first_new_record = self.run.session.next_record();
             let moved = self.forwards();
-            if !moved || self.session.clock() > limit {
+            if !moved || self.run.session.clock() > limit {
                 break;
             }
-            if let Some(record) = key_events::newest_since(&self.session, first_new_record) {
-                self.event = Some(record.id);
+            if let Some(record) = key_events::newest_since(&self.run.session, first_new_record) {
+                self.run.event = Some(record.id);
                 return true;
             }
         }
@@ -74,14 +74,16 @@ impl Lab {
 
     /// Pauses at the previous event that matters. Returns `false` if there is none within reach.
     pub(crate) fn previous_key_event(&mut self) -> bool {
-        let start = self.session.position().steps;
+        let start = self.run.session.position().steps;
         // The newest such event may belong to the current step, so look a second time.
         for _ in 0..2 {
-            let Some(record) = key_events::newest(&self.session, SEARCH_STEPS_MAX) else { break };
+            let Some(record) = key_events::newest(&self.run.session, SEARCH_STEPS_MAX) else {
+                break;
+            };
             let id = record.id;
             self.seek(Seek::Record(id));
-            self.event = Some(id);
-            if self.session.position().steps < start {
+            self.run.event = Some(id);
+            if self.run.session.position().steps < start {
                 return true;
             }
             self.backwards();
@@ -93,21 +95,21 @@ impl Lab {
     /// Pauses at the time `at`. If that is not simulated yet, later ticks get there.
     pub(crate) fn go_to(&mut self, at: Instant) {
         self.seek(Seek::Time(at));
-        self.event = None;
+        self.run.event = None;
 
         let target = at.min(Instant(RUN_MAX.0));
-        let needs_jump = self.user_controls_time() && target > self.session.clock();
-        self.jump = needs_jump.then_some(target);
+        let needs_jump = self.user_controls_time() && target > self.run.session.clock();
+        self.run.jump = needs_jump.then_some(target);
         let mut stop_after_one_slice = || true;
         self.continue_jump(&mut stop_after_one_slice);
     }
 
     /// Simulates towards the target of a jump until `out_of_time` returns `true`.
     pub(super) fn continue_jump(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        while let Some(target) = self.jump {
-            let has_arrived = self.session.advance_to(target, STEPS_PER_SLICE);
-            if has_arrived || self.is_over() {
-                self.jump = None;
+        while let Some(target) = self.run.jump {
+            let has_arrived = self.run.session.advance_to(target, STEPS_PER_SLICE);
+            if has_arrived || self.run.is_over() {
+                self.run.jump = None;
             }
             if out_of_time() {
                 break;

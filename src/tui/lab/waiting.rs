@@ -15,7 +15,7 @@
 
 use faultlab_analysis::narration::walkthrough::{CATCH_UP, SLOW_VERDICT_PERIOD, VERDICT_PERIOD};
 use faultlab_lab::MilestoneEvent;
-use faultlab_lab::assessment::{Assessment, State};
+use faultlab_lab::assessment::State;
 use faultlab_sim::{EventId, EventKind, Input, Instant, Span};
 
 use super::Lab;
@@ -99,12 +99,12 @@ struct Upcoming {
 /// Returns the time by which the latest change has shown its effect, and a timed fault has ended.
 fn verdict_time(lab: &Lab, changed_at: Instant) -> Instant {
     let period =
-        if lab.speed.is_usually_real_time() { SLOW_VERDICT_PERIOD } else { VERDICT_PERIOD };
+        if lab.run.speed.is_usually_real_time() { SLOW_VERDICT_PERIOD } else { VERDICT_PERIOD };
     let mut verdict_at = changed_at + period;
 
-    for timed in lab.session.journal() {
+    for timed in lab.run.session.journal() {
         if let Input::Inject(_, plan) = &timed.input
-            && timed.at <= lab.snapshot.now
+            && timed.at <= lab.run.snapshot.now
             && let Some(duration) = plan.duration
         {
             verdict_at = verdict_at.max(timed.at + duration + CATCH_UP);
@@ -119,7 +119,7 @@ fn verdict_time(lab: &Lab, changed_at: Instant) -> Instant {
 
     // While the outcome is open, keep waiting, but for no longer than `RECOVERY_MAX`.
     let recovery_deadline = changed_at + RECOVERY_MAX;
-    if lab.snapshot.now < recovery_deadline && is_outcome_open(lab) {
+    if lab.run.snapshot.now < recovery_deadline && is_outcome_open(lab) {
         verdict_at = verdict_at.max(recovery_deadline);
     }
     verdict_at
@@ -128,7 +128,7 @@ fn verdict_time(lab: &Lab, changed_at: Instant) -> Instant {
 /// Returns whether the run is still recovering, or its fault has yet to show an effect.
 fn is_outcome_open(lab: &Lab) -> bool {
     matches!(
-        Assessment::with_scene(&lab.session, &lab.snapshot).state,
+        lab.run.assessment().state,
         State::Recovering(_)
             | State::Lagging(_)
             | State::Injected
@@ -139,16 +139,16 @@ fn is_outcome_open(lab: &Lab) -> bool {
 
 /// Returns whether no message is in flight, and the last one has been seen to arrive.
 fn is_silent(lab: &Lab) -> bool {
-    if !lab.snapshot.flights.is_empty() {
+    if !lab.run.snapshot.flights.is_empty() {
         return false;
     }
-    let mut records = lab.session.newest_records().take(SEARCH_MAX);
+    let mut records = lab.run.session.newest_records().take(SEARCH_MAX);
     let last_send = records.find(|record| matches!(record.what, EventKind::Sent { .. }));
     let Some(last_send) = last_send else { return true };
 
     // Measure in real time, since a message stays on the screen for at least `CROSSING_US`.
-    let clock = lab.pacing.playback.clock(lab.snapshot.now, lab.glow());
-    let elapsed_us = clock.real_us(lab.snapshot.now) - clock.real_us(last_send.at);
+    let clock = lab.pacing.playback.clock(lab.run.snapshot.now, lab.run.glow());
+    let elapsed_us = clock.real_us(lab.run.snapshot.now) - clock.real_us(last_send.at);
     elapsed_us > 2 * CROSSING_US as i64
 }
 
@@ -171,11 +171,11 @@ impl Lab {
             self.pacing.wait.change = Some(changed_at);
             self.interrupt_shot();
         }
-        let next_record = self.session.next_record();
+        let next_record = self.run.session.next_record();
         self.pacing.wait.first_unchecked = next_record;
 
         let verdict_at = verdict_time(self, self.pacing.wait.change?);
-        if verdict_at <= self.snapshot.now {
+        if verdict_at <= self.run.snapshot.now {
             self.pacing.wait = Wait::starting_at(next_record);
             return None;
         }
@@ -185,8 +185,10 @@ impl Lab {
     /// Returns the time of the newest fault or repair that the wait has not noted yet.
     fn new_change(&self) -> Option<Instant> {
         let wait = &self.pacing.wait;
-        let mut unchecked =
-            self.past_milestones().take_while(|milestone| milestone.record >= wait.first_unchecked);
+        let mut unchecked = self
+            .run
+            .past_milestones()
+            .take_while(|milestone| milestone.record >= wait.first_unchecked);
         let change = unchecked.find(|milestone| match milestone.event {
             MilestoneEvent::Injected(_) => true,
             // A timed fault that ends by itself is part of the current wait, and no new change.
@@ -199,10 +201,14 @@ impl Lab {
     /// Adds a tick to the wait, and returns what the user waits for.
     fn advance_wait(&mut self, real_us: u64) -> Upcoming {
         let verdict = self.awaited_verdict();
-        let input =
-            self.session.next_input().map(|next| next.at).filter(|at| *at > self.snapshot.now);
+        let input = self
+            .run
+            .session
+            .next_input()
+            .map(|next| next.at)
+            .filter(|at| *at > self.run.snapshot.now);
         let stop = earlier_of(input, self.limits.end);
-        let awaited = if self.speed.is_fixed() { None } else { earlier_of(verdict, stop) };
+        let awaited = if self.run.speed.is_fixed() { None } else { earlier_of(verdict, stop) };
 
         let wait = &mut self.pacing.wait;
         if awaited.is_some() {
@@ -216,7 +222,7 @@ impl Lab {
 
     /// Returns the stride to a planned time. A speed that the user has set overrides all plans.
     fn stride(&self, target: Option<Instant>, upcoming: Upcoming) -> Stride {
-        if self.speed.is_fixed() {
+        if self.run.speed.is_fixed() {
             Stride::default()
         } else {
             Stride { target, limit: upcoming.input }
@@ -228,7 +234,7 @@ impl Lab {
         let target = self.play_walkthrough(real_us.min(TICK_MAX_US));
         if self.pacing.narrator.has_verdict() {
             // A walkthrough brings its own verdict.
-            self.pacing.wait = Wait::starting_at(self.session.next_record());
+            self.pacing.wait = Wait::starting_at(self.run.session.next_record());
         }
         self.stride(target, upcoming)
     }
@@ -248,7 +254,8 @@ impl Lab {
         };
 
         let is_hurrying = deadline_us.is_some();
-        if !is_hurrying && played_us <= budget.cutoff && !self.speed.is_fixed_above_real_time() {
+        if !is_hurrying && played_us <= budget.cutoff && !self.run.speed.is_fixed_above_real_time()
+        {
             let is_waiting = upcoming.awaited.is_some();
             let left_us = is_waiting.then_some(budget.planning_end.saturating_sub(played_us));
             let limits = Limits { before: upcoming.stop, left_us };
@@ -282,24 +289,26 @@ impl Lab {
         // The first tick that hurries fixes the deadline.
         let deadline_us = *wait.deadline_us.get_or_insert(latest_us.min(wait.played_us + HURRY_US));
         let left_us = deadline_us.saturating_sub(wait.played_us);
-        self.speed.catch_up(at.since(self.snapshot.now), left_us);
+        self.run.speed.catch_up(at.since(self.run.snapshot.now), left_us);
     }
 
     /// Sets the automatic speed for when no shot is playing. Hurries while the network is silent,
     /// and otherwise plays slowly for the first `SLOW_START_US` of a wait.
     fn pace_without_topic(&mut self, played_us: u64) {
         match auto_speed::read(self) {
-            RecommendedSpeed::Steady if is_silent(self) && !self.speed.is_usually_real_time() => {
-                self.speed.follow(RecommendedSpeed::Hurry);
+            RecommendedSpeed::Steady
+                if is_silent(self) && !self.run.speed.is_usually_real_time() =>
+            {
+                self.run.speed.follow(RecommendedSpeed::Hurry);
             }
             RecommendedSpeed::Steady if played_us <= SLOW_START_US => {
-                self.speed.rest(self.session.scenario().network.longest_latency());
+                self.run.speed.rest(self.run.session.scenario().network.longest_latency());
             }
-            recommended => self.speed.follow(recommended),
+            recommended => self.run.speed.follow(recommended),
         }
     }
 
     fn is_input_at(&self, at: Instant) -> bool {
-        self.session.journal().iter().any(|input| input.at == at)
+        self.run.session.journal().iter().any(|input| input.at == at)
     }
 }

@@ -23,7 +23,7 @@ pub(in crate::tui) fn caption(lab: &Lab) -> String {
 
     // An author's caption describes a whole line of the script, so do not show it while the user
     // steps through that line one message at a time.
-    let is_stepping = lab.manual.is_single_step && !lab.running;
+    let is_stepping = lab.manual.is_single_step && !lab.run.running;
     if !director.is_manual
         && !is_stepping
         && let Some(text) = authored_caption(lab, director)
@@ -70,7 +70,7 @@ fn authored_caption(lab: &Lab, director: &Director) -> Option<String> {
         .filter(|caption| !caption.is_empty())
         .join(" ");
     // The captions describe the run that their author saw, and may be false of any other.
-    if text.is_empty() || !lab.session().is_as_scripted(&lab.snapshot) {
+    if text.is_empty() || !lab.session().is_as_scripted(&lab.run.snapshot) {
         return None;
     }
     Some(text)

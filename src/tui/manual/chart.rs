@@ -170,7 +170,7 @@ fn members_by_importance(
     for member in exchanges.iter().rev().flat_map(DiagramEntry::participants) {
         add(member);
     }
-    for node in &lab.snapshot.nodes {
+    for node in &lab.run.snapshot.nodes {
         add(node.address);
     }
 
@@ -183,7 +183,7 @@ fn members_by_importance(
         }
     }
     // The user may send a request at any time, so show the first client before it has sent one.
-    if !lab.follows_script() && lab.snapshot.clients > 0 {
+    if !lab.follows_script() && lab.run.snapshot.clients > 0 {
         add(Address::Client(1));
     }
     members
@@ -192,7 +192,7 @@ fn members_by_importance(
 /// Returns a member's lifeline, headed by its name and its role.
 fn lifeline(lab: &Lab, member: Address) -> Lifeline {
     let session = lab.session();
-    let status = session.role_of(&lab.snapshot, member);
+    let status = session.role_of(&lab.run.snapshot, member);
     let mut lifeline = lifelines::with_heading(member.to_string(), status.as_ref());
 
     // `Active` is the style of an active fault. The label of a crash or a pause takes precedence
@@ -205,7 +205,8 @@ fn lifeline(lab: &Lab, member: Address) -> Lifeline {
     }
 
     // While a script plays, highlight a member only if the user has selected one explicitly.
-    let shows_selection = !lab.follows_script() || matches!(lab.selection, Selection::Member(_));
+    let shows_selection =
+        !lab.follows_script() || matches!(lab.run.selection, Selection::Member(_));
     if shows_selection && member == lab.selected_member() {
         lifeline.style = StyleRole::Selection;
     }

@@ -115,7 +115,7 @@ fn clock_status(lab: &Lab) -> &'static str {
     if let Some(director) = lab.session().director() {
         // A `wait` is in progress, although the user may have paused playback.
         if matches!(director.clock, Clock::RunningUntil(_)) {
-            return if lab.running { "timers are running" } else { "paused during a wait" };
+            return if lab.run.running { "timers are running" } else { "paused during a wait" };
         }
         // The user is in control, so the clock stays stopped even after the script's last line.
         if director.is_manual {
@@ -135,10 +135,11 @@ fn draw_body(
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) {
-    let state_table = lab.session().own_state(&lab.snapshot, Some(caption::acting_member(lab)));
+    let state_table = lab.session().own_state(&lab.run.snapshot, Some(caption::acting_member(lab)));
     let sequence_diagram = chart::Messages::read(lab);
     let diagram_width = |lifeline_spacing| sequence_diagram.width(lifeline_spacing);
-    let body = Body::arrange(state_table.as_ref(), lab.snapshot.nodes.len(), diagram_width, area);
+    let body =
+        Body::arrange(state_table.as_ref(), lab.run.snapshot.nodes.len(), diagram_width, area);
 
     if lab.manual.shows_stage {
         draw_stage(lab, cluster, body.picture, canvas.buf, drawn);

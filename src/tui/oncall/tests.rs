@@ -187,7 +187,7 @@ fn the_debrief_leads_to_the_lab_the_lesson_and_another_case() {
     assert!(debrief.contains("WRONG") && debrief.contains("gray failure"), "{debrief}");
     press(&mut state, 'l');
     let lab = state.lab.as_ref().expect("the run is open");
-    assert!(state.screen().is_none() && lab.faults.len() == 1);
+    assert!(state.screen().is_none() && lab.run.faults.len() == 1);
     press(&mut state, '\x1b');
     assert_eq!(screen(&mut state, (80, 24)), debrief);
     press(&mut state, '2');

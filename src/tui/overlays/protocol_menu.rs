@@ -127,7 +127,8 @@ fn protocol_row(name: &str, title: &str) -> String {
 /// Lists the variants of the run's unhealed faults. Scripted faults are left out, because they name
 /// messages that another protocol does not have.
 fn transferable_faults(lab: &Lab) -> Vec<&'static Variant> {
-    lab.faults
+    lab.run
+        .faults
         .iter()
         .filter(|(fault, status)| {
             *status != FaultStatus::Healed && fault.spec.script_step().is_none()

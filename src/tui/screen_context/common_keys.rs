@@ -102,7 +102,7 @@ impl Context<'_> {
             }
             // In an exercise, this key returns to the lesson. List it only with the detail panes,
             // because the overview's footer already begins with it.
-            (Front::Lab(lab), Command::OpenLab) if lab.is_in_exercise() => lab.shows_detail_panes,
+            (Front::Lab(lab), Command::OpenLab) if lab.is_in_exercise() => lab.panes.are_shown,
             (Front::Lab(lab), Command::OpenLab) => !lab.shows_only_overview(),
             _ => true,
         }

@@ -44,7 +44,7 @@ impl<'a> Front<'a> {
 
         // The detail panes and a side-by-side comparison use the ordinary screen even in manual
         // mode.
-        if lab.is_in_manual_mode() && !lab.shows_detail_panes && !lab.is_comparing() {
+        if lab.is_in_manual_mode() && !lab.panes.are_shown && !lab.is_comparing() {
             Front::Manual(lab)
         } else if incident::is_shown(lab) {
             Front::Incident(lab)

@@ -62,15 +62,15 @@ fn fitting_keys(context: &Context<'_>, lab: &Lab, slide_counter: Option<String>)
 /// Says whether the run is playing, and how fast. An incident shows its speed only if the user has
 /// set it.
 fn playback_status(lab: &Lab) -> String {
-    if !lab.running {
+    if !lab.run.running {
         return "paused".to_owned();
     }
     if lab.incident.shown().is_none() {
-        return lab.speed.describe();
+        return lab.run.speed.describe();
     }
-    if lab.user_controls_time() && lab.speed.is_fixed() {
+    if lab.user_controls_time() && lab.run.speed.is_fixed() {
         // The simulated microseconds per 100 real ones are the speed in percent.
-        let Span(percent) = lab.speed.within(100);
+        let Span(percent) = lab.run.speed.within(100);
         return format!("playing at {percent}%");
     }
     "playing".to_owned()
@@ -81,7 +81,7 @@ fn notice(context: &Context<'_>, lab: &Lab) -> Option<String> {
     if let Some(toast) = context.toast {
         return Some(toast.to_owned());
     }
-    let is_event_selected = lab.event.is_some();
+    let is_event_selected = lab.run.event.is_some();
     if is_event_selected {
         return None;
     }
@@ -181,7 +181,7 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
 
     // A talk's own keys take half of the row. Put the key that resumes a paused run first, so that
     // it still fits.
-    if context.presenter.is_some() && !lab.running {
+    if context.presenter.is_some() && !lab.run.running {
         let run_key = context.hints().name(Command::Run);
         hints.sort_by_key(|(key, _)| *key != run_key);
     }
@@ -217,14 +217,14 @@ fn relevant_commands(context: &Context<'_>, lab: &Lab) -> Vec<(Command, &'static
         Some(Ok(_)) => commands.push((Command::Heal, "repair")),
         Some(Err(_)) => {}
     }
-    if lab.running {
+    if lab.run.running {
         commands.push((Command::Run, "pause"));
     } else {
         commands.push((Command::Run, "run"));
         commands.push((Command::Next, "step"));
     }
     commands.push((Command::Why, "why"));
-    if lab.faults.is_empty() {
+    if lab.run.faults.is_empty() {
         commands.push((Command::Manual, "manual"));
     }
     commands

@@ -3,7 +3,6 @@
 //!
 //! Each `Offer` is a key's commands, its label in the footer, and its description in the help.
 
-use faultlab_lab::assessment::Assessment;
 use faultlab_protocols::oracles::Finding;
 
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, MILESTONES, PAGES, UP_DOWN};
@@ -68,7 +67,7 @@ fn main_offers(lab: &Lab) -> Vec<Offer> {
         ];
     }
     // No message is selected, but a service is still processing a request.
-    if lab.session().next_work(&lab.snapshot).is_some() {
+    if lab.session().next_work(&lab.run.snapshot).is_some() {
         let description = "Lets the next instance finish its own work on a request.";
         return vec![Offer::new(&[Command::Open], "finish the work on a request", description)];
     }
@@ -150,7 +149,7 @@ fn wide_footer_offers(context: &Context<'_>) -> Vec<Offer> {
 
 /// Returns why one of the lab's commands has nothing to act on while the clock is stopped.
 pub(crate) fn refusal(lab: &Lab, command: Command) -> Option<&'static str> {
-    let is_idle = !lab.running && lab.is_quiet() && !lab.has_next_line();
+    let is_idle = !lab.run.running && lab.is_quiet() && !lab.has_next_line();
     match command {
         // Until the timers have run, it is not known whether a fault is masked.
         Command::Why if !has_failed(lab) => {
@@ -163,7 +162,7 @@ pub(crate) fn refusal(lab: &Lab, command: Command) -> Option<&'static str> {
 
 /// Returns whether the run has anything for `Command::Why` to explain.
 fn has_failed(lab: &Lab) -> bool {
-    let assessment = Assessment::with_scene(lab.session(), &lab.snapshot);
+    let assessment = lab.run.assessment();
     assessment.violation().is_some()
         || assessment.failure().is_some()
         || assessment.abort().is_some()

@@ -41,9 +41,9 @@ pub(crate) fn with_run_view<T>(
         lab.explanations.iter().filter(|chain| chain.finding.event < now).cloned().collect();
     let run = RunView {
         session: lab.session(),
-        snapshot: &lab.snapshot,
+        snapshot: &lab.run.snapshot,
         active_findings: &active_findings,
-        faults: &lab.faults,
+        faults: &lab.run.faults,
         chains: &chains,
     };
 
@@ -55,13 +55,13 @@ pub(crate) fn with_run_view<T>(
         .is_some_and(|exercise| exercise.asks_question() && !exercise.tutor().shows_probe());
     let options = ViewOptions {
         theme: context.theme,
-        focus: lab.focus,
+        focus: lab.panes.focus,
         target: lab.shown_target(),
-        event: lab.event,
-        scroll: lab.scroll,
+        event: lab.run.event,
+        scroll: lab.panes.scroll,
         reduced_motion: context.options.reduced_motion,
-        min_visible_time: lab.glow(),
-        playback: PlaybackState { running: lab.running, speed: lab.speed.describe() },
+        min_visible_time: lab.run.glow(),
+        playback: PlaybackState { running: lab.run.running, speed: lab.run.speed.describe() },
         has_open_question: is_asking_question,
     };
     draw(run, &options)

@@ -17,7 +17,7 @@ use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 /// Lists the keys of the detail panes, most useful first.
 pub(crate) fn of_details(lab: &Lab) -> Vec<Offer> {
     vec![
-        Offer::of(Command::Run, if lab.running { "pause" } else { "run" }),
+        Offer::of(Command::Run, if lab.run.running { "pause" } else { "run" }),
         Offer::of(Command::NextPane, "pane"),
         Offer::of(Command::Zoom, "zoom"),
         Offer::of(Command::Open, "open"),
@@ -59,7 +59,7 @@ fn of_incident_playback(lab: &Lab, player: &IncidentPlayer) -> Vec<Offer> {
         offers.push(offer(Command::Open, "next", "Goes on with the story."));
     }
     if !progress.is_over {
-        let label = if lab.running { "pause" } else { "run" };
+        let label = if lab.run.running { "pause" } else { "run" };
         offers.push(offer(Command::Run, label, "Runs or pauses."));
         offers.extend(repair_or_heal(lab));
         if !player.playhead.is_at_comparison() {
@@ -99,7 +99,9 @@ fn of_incident_playback(lab: &Lab, player: &IncidentPlayer) -> Vec<Offer> {
 fn repair_or_heal(lab: &Lab) -> Option<Offer> {
     match lab.repair_offer() {
         Some(Ok(_)) => Some(offer(Command::Heal, "repair", "Repairs the outage at this moment.")),
-        None if lab.has_fault() => Some(offer(Command::Heal, "heal", "Heals the latest fault.")),
+        None if lab.run.has_fault() => {
+            Some(offer(Command::Heal, "heal", "Heals the latest fault."))
+        }
         Some(Err(_)) | None => None,
     }
 }

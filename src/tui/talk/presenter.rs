@@ -198,12 +198,12 @@ impl Presenter {
         // the audience does not wait long.
         let is_playing = bounds.until.is_some();
         lab.talk_runs.others = self.variants.at(&self.talk, stop, is_playing);
-        lab.running = is_playing;
+        lab.run.running = is_playing;
         if let Some(until) = bounds.until {
-            lab.speed.take_at_most(until.since(bounds.from));
+            lab.run.speed.take_at_most(until.since(bounds.from));
         }
         lab.talk_bounds = Some(bounds);
-        lab.last_target = default_target(&lab);
+        lab.run.last_target = default_target(&lab);
         let excerpt = self.slide().figure.excerpt();
         lab.talk_runs.main_label = excerpt.map_or_default(|excerpt| excerpt.run.clone());
         lab.picture = match excerpt.map_or_default(|excerpt| excerpt.view) {
@@ -354,15 +354,15 @@ fn is_at_same_point(a: &Session, b: &Session) -> bool {
 /// Chooses the node that the speaker's next fault hits in a run without a leader: the target of the
 /// latest unhealed fault that a user injected, unless that node is down.
 fn default_target(lab: &Lab) -> Option<Address> {
-    if lab.leader().is_some() {
+    if lab.run.leader().is_some() {
         return None;
     }
-    let (fault, _) = lab
-        .faults
-        .iter()
-        .rfind(|(fault, status)| fault.origin == Origin::User && *status != FaultStatus::Healed)?;
+    let (fault, _) =
+        lab.run.faults.iter().rfind(|(fault, status)| {
+            fault.origin == Origin::User && *status != FaultStatus::Healed
+        })?;
     let target = *lab.session().targets_of(fault.id)?.first()?;
     let is_alive =
-        lab.snapshot.nodes.iter().any(|node| node.address == target && !node.is_crashed());
+        lab.run.snapshot.nodes.iter().any(|node| node.address == target && !node.is_crashed());
     is_alive.then_some(target)
 }

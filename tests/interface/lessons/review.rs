@@ -88,13 +88,13 @@ fn local_view_shows_silence_instead_of_a_crash() {
     let mut state = State::new(StartScreen::Home, StartupOptions::default());
     state.open_first_run();
     let lab = state.lab.as_mut().expect("a run is open");
-    lab.running = false;
+    lab.run.running = false;
     lab.simulate_to(Instant(2_000_000), u64::MAX);
     lab.refresh();
-    let leader = lab.leader().expect("there is one");
+    let leader = lab.run.leader().expect("there is one");
     press(&mut state, KeyCode::Char('1'));
     let lab = state.lab.as_mut().expect("a run is open");
-    lab.running = false;
+    lab.run.running = false;
     let now = lab.session().clock();
     lab.simulate_to(Instant(now.0 + 100_000), u64::MAX);
     lab.refresh();

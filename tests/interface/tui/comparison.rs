@@ -173,7 +173,7 @@ fn compare_key_opens_a_synchronised_run_without_the_fault() {
     let lab = state.lab.as_ref().unwrap();
     let other = lab.comparison.as_ref().unwrap();
     assert_eq!(other.run.session.clock(), lab.session().clock());
-    assert_eq!((lab.faults.len(), other.faults.len()), (2, 1));
+    assert_eq!((lab.run.faults.len(), other.faults.len()), (2, 1));
     app::perform(&mut state, Command::Back);
     assert!(state.lab.as_ref().unwrap().comparison.is_none());
 }

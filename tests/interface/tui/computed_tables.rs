@@ -115,7 +115,10 @@ fn a_tolerance_cell_opens_its_worst_run_at_the_violation() {
         press(&mut state, KeyCode::Enter);
         assert_eq!((state.open_screen, is_violated(&state)), (OpenScreen::Lab, violated));
         let lab = state.lab.as_ref().expect("a run is open");
-        assert!(!lab.running && lab.faults.len() == 1, "it is paused, with the fault injected");
+        assert!(
+            !lab.run.running && lab.run.faults.len() == 1,
+            "it is paused, with the fault injected"
+        );
     }
     let mut state = at_cell(0, 4);
     letter(&mut state, 'b');
@@ -169,12 +172,12 @@ fn mechanism_can_be_disabled_during_a_run() {
     press(&mut state, KeyCode::Enter);
     let on = |state: &State, name: &str| {
         let lab = state.lab.as_ref().expect("a run is open");
-        lab.snapshot.switches.iter().find(|(switch, _)| *switch == name).map(|(_, on)| *on)
+        lab.run.snapshot.switches.iter().find(|(switch, _)| *switch == name).map(|(_, on)| *on)
     };
     assert_eq!(on(&state, "retry"), Some(true));
     letter(&mut state, 'M');
     let lab = state.lab.as_ref().expect("a run is open");
-    let place = lab.snapshot.switches.iter().position(|(switch, _)| *switch == "retry");
+    let place = lab.run.snapshot.switches.iter().position(|(switch, _)| *switch == "retry");
     for _ in 0..place.expect("it is one of them") {
         press(&mut state, KeyCode::Down);
     }

@@ -28,7 +28,7 @@ fn leader_crashed() -> State {
 
 fn advance(state: &mut State, span: Span) {
     let lab = state.lab.as_mut().unwrap();
-    lab.running = false;
+    lab.run.running = false;
     lab.simulate_to(lab.session().clock() + span, u64::MAX);
     lab.refresh();
 }

@@ -242,11 +242,11 @@ fn the_taxonomy_shows_all_classes_and_injects_each_into_a_cluster_with_a_leader(
         shows(&mut state, [format!("injected {count} of 9").as_str()]);
         press(&mut state, "enter");
         let lab = state.lab.as_ref().expect("a run is open");
-        let [(fault, _)] = &lab.faults[..] else { panic!("one fault: {:?}", lab.faults) };
+        let [(fault, _)] = &lab.run.faults[..] else { panic!("one fault: {:?}", lab.run.faults) };
         let default = fault_keys::variants(digit).next().expect("each class has a variant");
         assert_eq!(faults::describe::variant(&fault.spec).name, default.name);
-        assert!(lab.running && state.overlay.is_none());
-        assert!(lab.snapshot.nodes.iter().any(|node| node.status.leader.is_some()));
+        assert!(lab.run.running && state.overlay.is_none());
+        assert!(lab.run.snapshot.nodes.iter().any(|node| node.status.leader.is_some()));
     }
 }
 
@@ -300,7 +300,7 @@ fn the_details_list_the_nine_classes_and_the_menu_lists_every_variant() {
     press(&mut state, "3");
     click(&mut state, "receive omission");
     let lab = state.lab.as_ref().expect("a run is open");
-    assert_eq!(faults::describe::variant(&lab.faults[0].0.spec).name, "receive omission");
+    assert_eq!(faults::describe::variant(&lab.run.faults[0].0.spec).name, "receive omission");
 }
 
 #[test]
@@ -318,8 +318,8 @@ fn the_variant_menu_asks_a_question_and_hides_the_keys_of_the_lab() {
         press(&mut state, "w 9");
         click(&mut state, "fsync disabled");
         let lab = state.lab.as_ref().expect("a run is open");
-        assert_eq!(faults::describe::variant(&lab.faults[0].0.spec).name, "disk wiped");
-        assert_eq!(faults::describe::variant(&lab.faults[1].0.spec).letter, 'n');
+        assert_eq!(faults::describe::variant(&lab.run.faults[0].0.spec).name, "disk wiped");
+        assert_eq!(faults::describe::variant(&lab.run.faults[1].0.spec).letter, 'n');
     }
 }
 

@@ -68,7 +68,8 @@ fn frame(state: &mut State) -> Buffer {
 fn outcome(state: &mut State) -> (Buffer, String) {
     settle(state);
     state.toast = None;
-    let run = state.lab.as_ref().map(|it| (it.speed, it.selection, it.session().position()));
+    let run =
+        state.lab.as_ref().map(|it| (it.run.speed, it.run.selection, it.session().position()));
     (frame(state), format!("{run:?} {} {}", state.quit, state.is_busy()))
 }
 
@@ -241,7 +242,7 @@ fn every_comparison_opens_and_runs() {
             if let Some((_, present)) = name.split_once("(now ") {
                 give_another_value(&mut state, present.trim_end_matches(')'));
             }
-            if state.lab.as_ref().is_some_and(|it| !it.running) {
+            if state.lab.as_ref().is_some_and(|it| !it.run.running) {
                 press(&mut state, "space");
             }
             let [early, late] = [0, 1].map(|_| {
@@ -289,15 +290,16 @@ fn a_crashed_node_restarts_with_or_without_its_disk() {
             let mut state = visit(what, keys);
             let lab = state.lab.as_mut().expect("a run");
             let down = lab
+                .run
                 .snapshot
                 .nodes
                 .iter()
                 .position(|it| it.process_state == ProcessState::Down)
                 .expect("a crash");
-            lab.select(faultlab::testing::Selection::Member(lab.snapshot.nodes[down].address));
+            lab.select(faultlab::testing::Selection::Member(lab.run.snapshot.nodes[down].address));
             play(&mut state, &format!("2 {letter}"));
             let lab = state.lab.as_ref().expect("a run");
-            assert_eq!(lab.snapshot.nodes[down].process_state, ProcessState::Up);
+            assert_eq!(lab.run.snapshot.nodes[down].process_state, ProcessState::Up);
             let lost = lab
                 .session()
                 .newest_records()
@@ -443,7 +445,7 @@ fn a_fault_in_manual_mode_does_not_wait_for_a_leader() {
         let mut state = open(name, "m");
         for (keys, crashed) in [("1", 1), ("2 w", 0)] {
             play(&mut state, keys);
-            let nodes = &state.lab.as_ref().expect("a run").snapshot.nodes;
+            let nodes = &state.lab.as_ref().expect("a run").run.snapshot.nodes;
             assert_eq!(
                 nodes.iter().filter(|it| it.process_state == ProcessState::Down).count(),
                 crashed,

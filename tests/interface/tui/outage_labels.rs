@@ -14,7 +14,7 @@ const N1: Address = Address::Node(1);
 /// Returns the text of the details panes, the sequence diagram and the narration.
 fn shown(lab: &Lab) -> String {
     let (session, active) = (lab.session(), lab.session().active_findings());
-    let (snapshot, faults) = (&lab.snapshot, &lab.faults);
+    let (snapshot, faults) = (&lab.run.snapshot, &lab.run.faults);
     let moment = RunView { session, snapshot, active_findings: &active, faults, chains: &[] };
     let theme = Theme::default();
     let mut options = ViewOptions::at_rest(&theme);

@@ -207,7 +207,7 @@ fn the_why_panel_names_the_error_that_the_overview_shows() {
         let mut state = open(name, 1);
         press(&mut state, keys);
         advance(&mut state, 1_000);
-        state.lab.as_mut().expect("an open run").running = false;
+        state.lab.as_mut().expect("an open run").run.running = false;
         let shown = Frame::of(&mut state, SIZES[3]).lanes()[1].to_lowercase();
         press(&mut state, "w");
         while state.lab.as_ref().is_some_and(|lab| lab.analysis.is_some()) {
@@ -241,7 +241,7 @@ fn a_member_reports_silence_only_for_the_period_that_was_searched() {
 /// Asserts that the details view shows no outdated scenario title and cuts off no line.
 fn check_details(frame: &Frame, state: &State) {
     let lab = state.lab.as_ref().expect("an open run");
-    if lab.faults.iter().any(|(fault, _)| fault.origin == Origin::User) {
+    if lab.run.faults.iter().any(|(fault, _)| fault.origin == Origin::User) {
         let title = &lab.session().scenario().title;
         frame.check(!frame.text.contains(title), "the title describes a different run");
     }
@@ -258,7 +258,7 @@ fn check_overview(frame: &Frame, state: &State) {
     let [_, error, failure] = frame.lanes();
     let is_none = |name: &str| name.starts_with("None");
     frame.check(is_none(&failure) || !is_none(&error), "a failure needs an error");
-    let faults = state.lab.as_ref().map_or(0, |lab| lab.faults.len());
+    let faults = state.lab.as_ref().map_or(0, |lab| lab.run.faults.len());
     match frame.headline.as_str() {
         // The lanes also keep the failures that followed earlier faults.
         "HEALTHY" | "TOLERATED" | "LATENT" | "FAILOVER" if faults <= 1 => {
@@ -271,6 +271,7 @@ fn check_overview(frame: &Frame, state: &State) {
     }
     let lab = state.lab.as_ref().expect("an open run");
     let is_queued = lab
+        .run
         .snapshot
         .nodes
         .iter()
@@ -280,6 +281,7 @@ fn check_overview(frame: &Frame, state: &State) {
         frame.check(!frame.text.contains('…'), "clipped text");
         if frame.picture().contains(['┌', '┏']) {
             let crashed = lab
+                .run
                 .snapshot
                 .nodes
                 .iter()
@@ -358,7 +360,7 @@ fn no_frame_of_a_random_run_contradicts_itself() {
             let frame = Frame::of(&mut state, size);
             check_any(&frame, !is_clean);
             if view == Command::Details
-                && !state.lab.as_ref().is_some_and(|lab| lab.faults.is_empty())
+                && !state.lab.as_ref().is_some_and(|lab| lab.run.faults.is_empty())
             {
                 check_details(&frame, &state);
             }
@@ -384,7 +386,7 @@ fn the_chain_blames_the_lost_disk_for_a_double_vote_and_not_the_partition() {
 }
 
 fn finish_reruns(state: &mut State) {
-    state.lab.as_mut().expect("an open run").running = false;
+    state.lab.as_mut().expect("an open run").run.running = false;
     while state.is_busy() {
         app::tick(state, 0, &mut || false);
     }

@@ -13,7 +13,7 @@ fn crashed() -> State {
     let mut state = State::new(StartScreen::Home, StartupOptions::default());
     state.open_first_run();
     let lab = state.lab.as_mut().expect("a run is open");
-    lab.running = false;
+    lab.run.running = false;
     lab.simulate_to(Instant(286_000), u64::MAX);
     lab.refresh();
     press(&mut state, KeyCode::Char('1'));
@@ -24,7 +24,7 @@ fn crashed() -> State {
 }
 
 fn selected(state: &State) -> Option<EventId> {
-    state.lab.as_ref().and_then(|lab| lab.event)
+    state.lab.as_ref().and_then(|lab| lab.run.event)
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn enter_expands_the_events_around_the_selected_row() {
         .session()
         .milestones()
         .find(|one| matches!(one.event, MilestoneEvent::StateChanged(..)));
-    lab.event = stopped.map(|stopped| stopped.record);
+    lab.run.event = stopped.map(|stopped| stopped.record);
     assert!(!text(&mut state, 100, 30).contains("n3: election timeout"));
     press(&mut state, KeyCode::Enter);
     let shown = text(&mut state, 100, 30);

@@ -110,7 +110,7 @@ fn a_small_screen_shows_a_neighbourhood_and_the_arrows_reach_every_service() {
         app::perform(&mut state, Command::Move(Arrow::Down));
         let screen = screen(&mut state, 2, SMALL);
         assert!(arrowheads(&screen) > 0 && screen.contains('▸'), "{screen}");
-        seen.insert(state.lab.as_ref().expect("an open run").selection);
+        seen.insert(state.lab.as_ref().expect("an open run").run.selection);
     }
     assert_eq!(seen.len(), 12);
 }

@@ -386,7 +386,7 @@ fn a_stopped_clock_names_the_key_that_starts_it() {
         press(&mut state, "space");
         assert!(words(&mut state).contains("or press m to let it run"));
         press(&mut state, "m");
-        assert!(state.lab.as_ref().is_some_and(|lab| lab.running));
+        assert!(state.lab.as_ref().is_some_and(|lab| lab.run.running));
     }
 }
 

@@ -128,7 +128,7 @@ pub(super) fn has_one_run(context: &Context<'_>) -> Result<(), Text> {
 pub(super) fn may_run(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
     require(!lab.is_paused_by_exercise(), PAUSED)?;
-    require(!lab.is_over(), "A run ends after one hour of simulated time. Press r to restart.")
+    require(!lab.run.is_over(), "A run ends after one hour of simulated time. Press r to restart.")
 }
 
 /// While a lesson has paused the run, the user may step only through events that have happened.
@@ -161,33 +161,33 @@ pub(super) fn can_go_to_end(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn can_slow_down(context: &Context<'_>) -> Result<(), Text> {
-    let mut trial_speed = current_run(context)?.speed;
+    let mut trial_speed = current_run(context)?.run.speed;
     require(trial_speed.slower(), "This is the lowest speed.")
 }
 
 pub(super) fn can_speed_up(context: &Context<'_>) -> Result<(), Text> {
-    let mut trial_speed = current_run(context)?.speed;
+    let mut trial_speed = current_run(context)?.run.speed;
     require(trial_speed.faster(), "This is the highest speed.")
 }
 
 pub(super) fn has_manual_speed(context: &Context<'_>) -> Result<(), Text> {
-    require(current_run(context)?.speed.is_fixed(), "The speed is already automatic.")
+    require(current_run(context)?.run.speed.is_fixed(), "The speed is already automatic.")
 }
 
 pub(super) fn has_target(context: &Context<'_>) -> Result<(), Text> {
-    let selection = current_run(context)?.selection;
+    let selection = current_run(context)?.run.selection;
     let is_client = matches!(selection, Selection::Member(member) if !member.is_node());
     require(!is_client, "Faults apply to nodes, not clients. Select a node.")
 }
 
 pub(super) fn has_fault(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(lab.has_fault() || lab.heals_by_repair(), "There is no fault to heal.")
+    require(lab.run.has_fault() || lab.heals_by_repair(), "There is no fault to heal.")
 }
 
 pub(super) fn has_findings(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    let is_empty = lab.session().signals().next().is_none() && lab.faults.is_empty();
+    let is_empty = lab.session().signals().next().is_none() && lab.run.faults.is_empty();
     require(!is_empty, "This run has no fault, error or failure to explain yet.")
 }
 
@@ -234,7 +234,7 @@ pub(super) fn is_built_in(context: &Context<'_>) -> Result<(), Text> {
 pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
     let Ok(lab) = current_run(context) else { return Ok(()) };
 
-    if !lab.shows_detail_panes {
+    if !lab.panes.are_shown {
         // An exercise handles Enter itself once its step is complete, so here it is incomplete.
         if let Some(exercise) = lab.controlling_exercise() {
             return Err(exercise.pending_instruction());
@@ -244,8 +244,8 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
         require(!runs_are_identical, "The runs have not diverged yet.")?;
     }
 
-    let needs_event = matches!(lab.focus, Pane::Events | Pane::Chain | Pane::Timeline);
-    require(!needs_event || lab.event.is_some(), "Select an event with the arrow keys first.")
+    let needs_event = matches!(lab.panes.focus, Pane::Events | Pane::Chain | Pane::Timeline);
+    require(!needs_event || lab.run.event.is_some(), "Select an event with the arrow keys first.")
 }
 
 /// Requires a talk that is paused at the start of a step, where its question is asked.
@@ -263,7 +263,7 @@ fn manual_run<'a>(context: &Context<'a>) -> Result<&'a Lab, Text> {
 }
 
 pub(super) fn has_receiver(context: &Context<'_>) -> Result<(), Text> {
-    require(manual_run(context)?.snapshot.clients > 0, "This run has no clients.")?;
+    require(manual_run(context)?.run.snapshot.clients > 0, "This run has no clients.")?;
     require(
         current_run(context)?.selected_member().is_node(),
         "Select the node that gets the request.",
@@ -292,5 +292,5 @@ pub(super) fn is_in_flight(context: &Context<'_>) -> Result<(), Text> {
 pub(super) fn can_crash_receiver(context: &Context<'_>) -> Result<(), Text> {
     let receiver = selected_message(context)?.to;
     require(receiver.is_node(), "Only a node can crash.")?;
-    require(!current_run(context)?.is_down(receiver), "The receiver has crashed already.")
+    require(!current_run(context)?.run.is_down(receiver), "The receiver has crashed already.")
 }

@@ -24,7 +24,7 @@ use crate::tui::screen_context::{OpenScreen, builtin_content};
 pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<String>) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
     // Cancel any jump to a later time that is still being simulated.
-    lab.jump = None;
+    lab.run.jump = None;
     let message = change(lab);
     lab.refresh();
     if let Some(message) = message {
@@ -95,14 +95,14 @@ pub(super) fn go_to_next_milestone(state: &mut State) {
 }
 
 pub(super) fn use_automatic_speed(lab: &mut Lab) {
-    lab.speed = PlaybackSpeed::fitting(lab.session().scenario());
+    lab.run.speed = PlaybackSpeed::fitting(lab.session().scenario());
 }
 
 /// Maximises the focused pane, or shows all panes if it is maximised already.
 pub(super) fn toggle_zoom(lab: &mut Lab) {
-    let is_maximised = lab.shows_detail_panes && lab.zoomed;
-    lab.zoomed = !is_maximised;
-    lab.shows_detail_panes = true;
+    let is_maximised = lab.panes.are_shown && lab.panes.is_zoomed;
+    lab.panes.is_zoomed = !is_maximised;
+    lab.panes.are_shown = true;
 }
 
 /// Restarts the run with the same seed. If it is not saved, asks first.

@@ -243,14 +243,14 @@ pub(crate) static LAB: &[Definition] = &[
         .group(Time)
         .help(TIME, "speed")
         .requires(&[can_slow_down])
-        .changes_run(|lab| _ = lab.speed.slower()),
+        .changes_run(|lab| _ = lab.run.speed.slower()),
 
     define(Command::Faster, "faster", "faster", &["+"],
         "Raises the speed, up to the limit of your computer.")
         .group(Time)
         .help(TIME, "speed")
         .requires(&[can_speed_up])
-        .changes_run(|lab| _ = lab.speed.faster()),
+        .changes_run(|lab| _ = lab.run.speed.faster()),
 
     define(Command::Follow, "follow", "automatic speed", &["a"],
         "Slows down for important events and speeds up between them.")

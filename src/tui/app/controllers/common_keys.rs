@@ -100,7 +100,7 @@ fn leave_view(state: &mut State) {
     // Stepping back selects an event, which manual mode does not show. Deselect it first, so that
     // this key press has a visible effect.
     if is_manual {
-        lab.event = None;
+        lab.run.event = None;
     }
 
     if lab.is_comparing() {
@@ -114,21 +114,21 @@ fn leave_view(state: &mut State) {
 
     // Undo one thing per key press. The inspector, if it was opened from the overview, returns
     // straight there. `Pane::Grid` is the diagram, which has the focus by default.
-    let was_inspecting = std::mem::take(&mut lab.is_inspecting);
-    if was_inspecting && lab.zoomed {
-        lab.shows_detail_panes = false;
-        lab.zoomed = false;
-        lab.focus = Pane::Grid;
-    } else if lab.zoomed {
-        lab.zoomed = false;
-    } else if lab.shows_detail_panes && lab.event.is_none() && lab.focus == Pane::Grid {
-        lab.shows_detail_panes = false;
+    let was_inspecting = std::mem::take(&mut lab.panes.is_inspecting);
+    if was_inspecting && lab.panes.is_zoomed {
+        lab.panes.are_shown = false;
+        lab.panes.is_zoomed = false;
+        lab.panes.focus = Pane::Grid;
+    } else if lab.panes.is_zoomed {
+        lab.panes.is_zoomed = false;
+    } else if lab.panes.are_shown && lab.run.event.is_none() && lab.panes.focus == Pane::Grid {
+        lab.panes.are_shown = false;
     } else if lab.picture == Picture::ServiceLevels {
         lab.picture = Picture::Cluster;
-    } else if lab.event.is_some() {
-        lab.event = None;
-    } else if lab.focus != Pane::Grid {
-        lab.focus = Pane::Grid;
+    } else if lab.run.event.is_some() {
+        lab.run.event = None;
+    } else if lab.panes.focus != Pane::Grid {
+        lab.panes.focus = Pane::Grid;
     } else if lab.has_own_selection() {
         lab.reset_target();
         let key = state.keymap.key(Command::Back);
@@ -251,7 +251,7 @@ fn leave_incident(state: &mut State) {
     }
 
     lab.park_incident();
-    lab.running = false;
+    lab.run.running = false;
     lab.refresh();
 
     let back = state.keymap.key(Command::Back);
@@ -265,6 +265,6 @@ fn return_to_incident(state: &mut State) {
     lab.leave_manual();
     lab.show_overview();
     lab.resume_incident();
-    lab.running = false;
+    lab.run.running = false;
     lab.refresh();
 }

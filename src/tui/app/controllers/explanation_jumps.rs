@@ -18,7 +18,7 @@ pub(super) fn jump_to_sentence(state: &mut State, time: Instant) {
     let origin = lab.session().position().steps;
     lab.seek(Seek::Time(time));
     let destination = lab.session().position().steps;
-    lab.running = false;
+    lab.run.running = false;
     lab.why.jump = Some(Jump { origin, destination });
     lab.refresh();
 

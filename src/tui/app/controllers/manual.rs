@@ -141,7 +141,7 @@ fn advance(lab: &mut Lab) -> Result<(), String> {
 /// Delivers the next message, and plays on unless the command is `Next`. `Run` pauses a run that is
 /// playing.
 fn play(lab: &mut Lab, command: Command) -> Result<(), String> {
-    let was_running = std::mem::take(&mut lab.running);
+    let was_running = std::mem::take(&mut lab.run.running);
     if was_running && command == Command::Run {
         return Ok(());
     }
@@ -153,7 +153,7 @@ fn play(lab: &mut Lab, command: Command) -> Result<(), String> {
     }
 
     let is_single_step = command == Command::Next;
-    lab.running = !is_single_step;
+    lab.run.running = !is_single_step;
     lab.manual.is_single_step = is_single_step;
     Ok(())
 }
@@ -166,7 +166,7 @@ fn undo(lab: &mut Lab) -> Result<(), String> {
 /// Fires the timer that ends the next piece of a service's work. Without this, a request would stay
 /// at the first instance.
 fn finish_work(lab: &mut Lab) -> Result<(), String> {
-    let (instance, timer) = lab.session().next_work(&lab.snapshot).ok_or(NO_MESSAGE)?;
+    let (instance, timer) = lab.session().next_work(&lab.run.snapshot).ok_or(NO_MESSAGE)?;
     let fire = Sentence::Fire { owner: instance, timer: Some(timer.name.to_owned()) };
     lab.apply_sentence(&fire.to_string())
 }
@@ -176,23 +176,23 @@ fn select_message(lab: &mut Lab, command: Command) -> Result<(), String> {
     let new_index = if command == Command::UP { index.saturating_sub(1) } else { index + 1 };
     lab.manual.selected = Some(new_index);
     lab.manual.scroll = 0;
-    lab.running = false;
+    lab.run.running = false;
     Ok(())
 }
 
 /// Selects the next or the previous of the waiting clients and the nodes, and wraps around.
 fn select_member(lab: &mut Lab, command: Command) {
     let waiting_clients = clients(lab).filter(|client| lab.session().is_waiting(*client));
-    let nodes = lab.snapshot.nodes.iter().map(|node| node.address);
+    let nodes = lab.run.snapshot.nodes.iter().map(|node| node.address);
     let members: Vec<Address> = waiting_clients.chain(nodes).collect();
 
     let index = members.iter().position(|member| *member == lab.selected_member()).unwrap_or(0);
     let offset = if command == Command::RIGHT { 1 } else { members.len() - 1 };
-    lab.selection = Selection::Member(members[(index + offset) % members.len()]);
+    lab.run.selection = Selection::Member(members[(index + offset) % members.len()]);
 }
 
 fn clients(lab: &Lab) -> impl Iterator<Item = Address> {
-    (1..=lab.snapshot.clients).map(Address::Client)
+    (1..=lab.run.snapshot.clients).map(Address::Client)
 }
 
 /// Fires the selected member's next timer. Tries the shorter sentence, without the timer's name,

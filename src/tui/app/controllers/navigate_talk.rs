@@ -86,10 +86,8 @@ pub(super) fn is_uncovered(state: &State) -> bool {
     let Some(lab) = &state.lab else { return false };
     let shows_incident_page =
         lab.incident.shown().is_some_and(|player| player.page != Page::Cascade);
-    let shows_other_view = shows_incident_page
-        || lab.shows_detail_panes
-        || lab.is_comparing()
-        || lab.viewpoint.is_some();
+    let shows_other_view =
+        shows_incident_page || lab.panes.are_shown || lab.is_comparing() || lab.viewpoint.is_some();
     is_on_script(state) && state.overlay.is_none() && !shows_other_view
 }
 

@@ -8,7 +8,6 @@
 use faultlab_analysis::causes::{CauseAnalysis, Chain, Episode, explain_pending_request};
 use faultlab_analysis::narration::subject::Subject;
 use faultlab_course::lessons::Input;
-use faultlab_lab::assessment::Assessment;
 use faultlab_protocols::oracles::{Finding, Severity};
 
 use super::explanation_jumps::{handle_jump_key, jump_to_sentence};
@@ -30,13 +29,12 @@ pub(crate) fn open(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     if !was_open {
         lab.finish_playing_attempt();
-        lab.why.resumes = lab.running;
+        lab.why.resumes = lab.run.running;
     }
 
     // Skip ahead until a fault that was just injected has had its effect. Do not if there is a
     // stale leader to explain, because it may have stepped down by then.
-    let has_stale_leader =
-        Assessment::with_scene(lab.session(), &lab.snapshot).stale_leader_finding().is_some();
+    let has_stale_leader = lab.run.assessment().stale_leader_finding().is_some();
     if !has_stale_leader {
         lab.play_out_injection();
     }
@@ -44,18 +42,18 @@ pub(crate) fn open(state: &mut State) {
     let subject = lab.subject();
     // The panel covers the cluster, so pause the run, unless a lesson decides when it plays.
     if !lab.is_in_exercise() {
-        lab.running = false;
+        lab.run.running = false;
     }
     lab.why.is_waiting = lab.is_subject_pending();
 
     // If the run is still skipping ahead, open an empty panel. `refresh` fills it afterwards.
-    if lab.jump.is_some() {
+    if lab.run.jump.is_some() {
         lab.why.questions = Questions::default();
         forget_causes(lab);
     } else {
         let has_explanation = prepare_pages(lab, &subject);
         if !has_explanation {
-            lab.running |= lab.why.resumes;
+            lab.run.running |= lab.why.resumes;
             return state.show_toast("nothing has gone wrong yet");
         }
     }
@@ -66,11 +64,11 @@ pub(crate) fn open(state: &mut State) {
 /// explain. `subject` is what the lab is showing: the events after the latest fault, and a finding.
 fn prepare_pages(lab: &mut Lab, subject: &Subject) -> bool {
     lab.forget_outdated_explanations();
-    let run = Assessment::with_scene(lab.session(), &lab.snapshot);
+    let run = lab.run.assessment();
     // If the subject has nothing to show, explain a pending request instead. Do not if the run has
     // a second active fault, which may be what the request is waiting for.
     let has_other_fault = subject.walkthrough.is_some() && run.other_fault().is_some();
-    lab.why.questions = Questions::about(&run, subject, lab.selected_finding());
+    lab.why.questions = Questions::about(&run, subject, lab.run.selected_finding());
 
     let is_subject_empty = subject.finding.is_none() && subject.steps().is_empty();
     if is_subject_empty && !has_other_fault {
@@ -80,7 +78,7 @@ fn prepare_pages(lab: &mut Lab, subject: &Subject) -> bool {
         }
     }
 
-    if lab.why.questions.count() == 0 && lab.faults.is_empty() {
+    if lab.why.questions.count() == 0 && lab.run.faults.is_empty() {
         return false;
     }
     analyse_open_page(lab);
@@ -95,7 +93,7 @@ pub(crate) fn open_on_goal(state: &mut State) {
     open(state);
 
     let Some(lab) = state.shown_lab() else { return };
-    lab.event = None;
+    lab.run.event = None;
     lab.select_goal_step();
 }
 
@@ -161,7 +159,7 @@ pub(crate) fn close(state: &mut State) {
     state.overlay = None;
     if let Some(lab) = state.shown_lab() {
         let was_playing = std::mem::take(&mut lab.why.resumes);
-        lab.running |= was_playing && !lab.is_in_exercise();
+        lab.run.running |= was_playing && !lab.is_in_exercise();
     }
 }
 

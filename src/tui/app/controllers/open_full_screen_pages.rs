@@ -104,7 +104,7 @@ fn start_run(state: &mut State, start: Result<StartScreen, String>) {
 /// Toggles one of the open run's fault-tolerance mechanisms. `selected` is its index in the list.
 fn toggle_mechanism(state: &mut State, selected: usize) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
-    let Some((switch, was_on)) = lab.snapshot.switches.get(selected).copied() else { return };
+    let Some((switch, was_on)) = lab.run.snapshot.switches.get(selected).copied() else { return };
     let new_branch = lab.apply(RunCommand::Set { switch: switch.to_owned(), on: !was_on });
     lab.refresh();
 
@@ -177,5 +177,5 @@ pub(crate) fn tick(state: &mut State, out_of_time: &mut dyn FnMut() -> bool) {
 }
 
 fn switch_count(state: &State) -> usize {
-    state.lab.as_ref().map_or(0, |lab| lab.snapshot.switches.len())
+    state.lab.as_ref().map_or(0, |lab| lab.run.snapshot.switches.len())
 }

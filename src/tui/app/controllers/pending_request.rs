@@ -48,7 +48,7 @@ fn explain(lab: &Lab, finding: Option<&Finding>) -> Option<(Chain, Brief)> {
     let needs_explanation = match finding {
         None => explain_pending_request::is_unusual(waited, slo),
         Some(finding) => {
-            let is_selected = Some(finding.event) == lab.event;
+            let is_selected = Some(finding.event) == lab.run.event;
             is_error(finding) && exceeds_slo && !is_selected
         }
     };

@@ -96,7 +96,7 @@ pub(crate) fn offer_of_next_run(state: &State) -> Option<String> {
 fn say_how_to_start_clock(state: &mut State) {
     let command = match state.front() {
         Front::Manual(_) => Command::Manual,
-        Front::Lab(lab) | Front::Incident(lab) if !lab.running => Command::Run,
+        Front::Lab(lab) | Front::Incident(lab) if !lab.run.running => Command::Run,
         _ => return,
     };
     let key = state.context().hints().name(command);

@@ -47,8 +47,11 @@ fn removes_fault(lab: &Lab, row: &MenuRow, is_presenting: bool) -> bool {
     }
     // A slide's script may drop or hold single messages. Those count as faults internally, but not
     // to the audience.
-    let is_scripted =
-        lab.faults.iter().any(|(fault, _)| fault.id == *id && fault.spec.script_step().is_some());
+    let is_scripted = lab
+        .run
+        .faults
+        .iter()
+        .any(|(fault, _)| fault.id == *id && fault.spec.script_step().is_some());
     !is_scripted
 }
 
@@ -69,7 +72,7 @@ pub(super) fn choose(state: &mut State, items: Vec<MenuRow>, index: usize) {
     match lab.open_comparison(&variant) {
         // In a talk, play a run whose clock is stopped. Nothing is lost, since the slide can be
         // restored.
-        Some(()) => lab.running |= is_presenting && lab.is_in_manual_mode(),
+        Some(()) => lab.run.running |= is_presenting && lab.is_in_manual_mode(),
         None => state.show_toast(GONE),
     }
 }
@@ -207,7 +210,7 @@ pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
         // Play a run whose clock is stopped if it is in a talk or follows a script. Only playing
         // shows whether the script's lines still apply under the new settings.
         Some(()) => {
-            lab.running |= lab.is_in_manual_mode() && (is_presenting || lab.follows_script());
+            lab.run.running |= lab.is_in_manual_mode() && (is_presenting || lab.follows_script());
         }
         None => state.show_toast(GONE),
     }

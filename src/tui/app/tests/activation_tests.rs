@@ -92,7 +92,7 @@ fn a_fault_that_the_trace_only_mentions_stays_latent() {
         run.aim_at(3);
         run.press(keys);
         run.advance(1_500);
-        assert_eq!(run.lab().faults[0].1, FaultStatus::Latent, "{name}");
+        assert_eq!(run.lab().run.faults[0].1, FaultStatus::Latent, "{name}");
         assert_eq!(observe(run.lab().session().clone()), (false, false), "{name}");
     }
 }

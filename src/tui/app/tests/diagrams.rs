@@ -59,7 +59,7 @@ fn an_election_takes_about_ten_steps_and_each_is_told() {
     let mut run = Run::open("steady", 1, &mut tally);
     run.press("1");
     let (mut told, mut positions) = (String::new(), Vec::new());
-    while run.lab().leader().is_none() {
+    while run.lab().run.leader().is_none() {
         run.press(".");
         positions.push(run.lab().session().position().steps);
         told.extend(run.screen((80, 24)).lines().nth(21).map(|line| format!("{line}\n")));
@@ -108,11 +108,17 @@ fn the_first_minute_has_no_traps() {
         run.press("1");
         run.advance(1_000);
     }
-    let down =
-        run.lab().snapshot.nodes.iter().filter(|it| it.process_state == ProcessState::Down).count();
+    let down = run
+        .lab()
+        .run
+        .snapshot
+        .nodes
+        .iter()
+        .filter(|it| it.process_state == ProcessState::Down)
+        .count();
     assert_eq!(down, 2, "the second key press finds a running node");
     run.press(" w");
-    assert!(!run.lab().running);
+    assert!(!run.lab().run.running);
     input(&mut run.state, Code::Esc);
     run.press("6");
     let screen = run.screen((80, 24));
@@ -120,7 +126,7 @@ fn the_first_minute_has_no_traps() {
     for key in [Code::Down, Code::Enter] {
         _ = input(&mut run.state, key);
     }
-    let (fault, _) = run.lab().faults.last().expect("a fault");
+    let (fault, _) = run.lab().run.faults.last().expect("a fault");
     assert_eq!(
         faultlab_protocols::faults::variant(&fault.spec).name,
         fault_keys::variants('6').nth(1).expect("it exists").name
@@ -138,7 +144,7 @@ fn another_protocol_can_start_with_the_same_faults() {
             input(&mut run.state, key);
         }
         assert_ne!(run.lab().session().scenario().protocol.entry().name, "raft");
-        assert_eq!(run.lab().faults.len(), faults);
+        assert_eq!(run.lab().run.faults.len(), faults);
     }
 }
 

@@ -24,7 +24,7 @@ const USUAL: (u16, u16) = (120, 36);
 impl Run<'_> {
     pub(super) fn play_frame(&mut self) {
         let lab = self.lab();
-        (lab.running, lab.limits.attribution_events) = (true, 0);
+        (lab.run.running, lab.limits.attribution_events) = (true, 0);
         lab.tick(FRAME_US, &mut || false);
         self.state.toast = None;
     }
@@ -124,10 +124,10 @@ fn check_labels(run: &Run<'_>) -> usize {
     let (screen, topic) = (Screen::of(run, USUAL), run.summary(|it| it.topic));
     let lab = run.state.lab.as_deref().expect("an open run");
     let (session, since) =
-        (lab.session(), Instant(lab.snapshot.now.0.saturating_sub(Span::secs(1).0)));
+        (lab.session(), Instant(lab.run.snapshot.now.0.saturating_sub(Span::secs(1).0)));
     // For each word, the different labels that it may be part of.
     let mut allowed: BTreeMap<String, BTreeSet<_>> = BTreeMap::new();
-    for path in travelling(session, &lab.snapshot, since) {
+    for path in travelling(session, &lab.run.snapshot, since) {
         let is_open = !matches!(path.end, End::Arrived { .. })
             && topic.is_some_and(|it| is_about(session, &path, it));
         let names = session
@@ -151,7 +151,7 @@ fn check_labels(run: &Run<'_>) -> usize {
     let drawn: Vec<String> = labels(&screen).into_iter().filter(is_name).collect();
     for word in &drawn {
         // Of one broadcast, a late or forged message has a label of its own.
-        let most = allowed[word].len() * if lab.faults.is_empty() { 1 } else { 2 };
+        let most = allowed[word].len() * if lab.run.faults.is_empty() { 1 } else { 2 };
         let count = drawn.iter().filter(|it| *it == word).count();
         assert!(count <= most, "{}: `{word}` in {topic:?}\n{}", run.name, screen.text());
     }
@@ -214,7 +214,7 @@ fn every_healthy_protocol_has_something_to_watch_and_is_not_changed_by_that() {
             labelled > if name.starts_with("gossip") { 0.0 } else { 0.3 },
             "{name}: {labelled}"
         );
-        unwatched.advance_to(run.lab().snapshot.now, u64::MAX);
+        unwatched.advance_to(run.lab().run.snapshot.now, u64::MAX);
         assert_eq!(unwatched.digest(), run.lab().session().digest(), "{name}");
     }
 }
@@ -282,7 +282,7 @@ fn a_stalled_protocol_says_who_waits_for_what() {
     for name in SCENARIOS[..11].iter().filter(|it| **it != "paxos-steady") {
         let mut run = Run::open(name, 1, &mut tally);
         for node in 1..=3 {
-            run.lab().selection = Selection::Member(Address::Node(node));
+            run.lab().run.selection = Selection::Member(Address::Node(node));
             run.press("1");
         }
         let film = run.film(20, USUAL);

@@ -46,7 +46,7 @@ fn a_write_is_sent_dropped_and_undone() {
     run.press(":crash n2");
     input(&mut run.state, Code::Enter);
     run.press("m");
-    assert!(run.lab().running && run.screen((80, 24)).contains("F1 crash-stop, n2"));
+    assert!(run.lab().run.running && run.screen((80, 24)).contains("F1 crash-stop, n2"));
 }
 
 #[test]

@@ -134,7 +134,7 @@ impl<'a> Run<'a> {
             self.witness.catch_up(lab.session());
         }
         self.witness.catch_up(lab.session());
-        lab.running = false;
+        lab.run.running = false;
         lab.refresh();
         self.state.toast = None;
     }
@@ -143,14 +143,14 @@ impl<'a> Run<'a> {
     /// whether the lab accepted it.
     fn inject(&mut self, variant: &Variant, other: u16) -> bool {
         let lab = self.lab();
-        let (before, nodes) = (lab.faults.len(), lab.session().scenario().nodes);
+        let (before, nodes) = (lab.run.faults.len(), lab.session().scenario().nodes);
         if other > 0 {
             let default = lab.target_node().map_or(0, Address::index) as u16;
-            lab.selection = Selection::Member(Address::Node((default + other) % nodes + 1));
+            lab.run.selection = Selection::Member(Address::Node((default + other) % nodes + 1));
         }
         let message = lab.inject(variant);
         lab.refresh();
-        let is_accepted = lab.faults.len() > before;
+        let is_accepted = lab.run.faults.len() > before;
         assert!(is_accepted || message.is_some(), "{} is ignored without a reason", variant.name);
         self.tally.refused += usize::from(!is_accepted);
         self.name = format!("{}, {} +{other}", self.name, variant.name);
@@ -158,7 +158,7 @@ impl<'a> Run<'a> {
     }
 
     fn aim_at(&mut self, node: u16) {
-        self.lab().selection = Selection::Member(Address::Node(node));
+        self.lab().run.selection = Selection::Member(Address::Node(node));
     }
 
     fn heal(&mut self) {

@@ -26,7 +26,7 @@ use crate::tui::views::view_inputs::Selection;
 impl Run<'_> {
     /// Lets the background work finish, except for the search for a fix.
     fn settle(&mut self) {
-        while self.state.is_busy() && !self.lab().running {
+        while self.state.is_busy() && !self.lab().run.running {
             app::tick(&mut self.state, 0, &mut || true);
             self.lab().remedy_search = None;
         }
@@ -121,7 +121,8 @@ fn compare_routes(seeds: impl Iterator<Item = u64>, faults: u64) {
             let mut run = Run::open(scenario(seed), seed, &mut tally);
             let mut now = 2_000;
             for step in 0..faults {
-                run.lab().selection = Selection::Member(Address::Node(1 + (draw(step) % 3) as u16));
+                run.lab().run.selection =
+                    Selection::Member(Address::Node(1 + (draw(step) % 3) as u16));
                 // The first is a crash. Overloads take too long to rerun this often.
                 run.inject(variants[(step.min(1) * draw(10 + step) % 8) as usize], 0);
                 if step == 1 && draw(20) % 2 == 0 {
@@ -190,12 +191,12 @@ fn leaving_an_explanation_resumes_only_a_run_that_was_playing() {
     let mut run = Run::open("steady", 1, &mut tally);
     run.inject(default_variants()[0], 0);
     for was_playing in [true, false] {
-        run.lab().running = was_playing;
+        run.lab().run.running = was_playing;
         app::perform(&mut run.state, Command::Why);
-        assert!(!run.lab().running && run.state.overlay.is_some());
+        assert!(!run.lab().run.running && run.state.overlay.is_some());
         app::input(&mut run.state, Code::Esc);
         assert!(run.state.overlay.is_none());
-        assert_eq!(run.lab().running, was_playing);
+        assert_eq!(run.lab().run.running, was_playing);
     }
 }
 
@@ -204,16 +205,16 @@ fn the_keys_of_a_hint_to_heal_do_heal() {
     for selected in [1, 2] {
         let mut tally = Tally::default();
         let mut run = Run::open("steady", 1, &mut tally);
-        run.lab().selection = Selection::Member(Address::Node(2));
+        run.lab().run.selection = Selection::Member(Address::Node(2));
         run.inject(default_variants()[0], 0);
-        run.lab().selection = Selection::Member(Address::Node(selected));
+        run.lab().run.selection = Selection::Member(Address::Node(selected));
         run.advance(100);
         let text = Frame::of(&run.state, (120, 36)).text();
         let hint = text.lines().find_map(|row| row.split_once("Heal")).expect("a hint").0;
         for key in hint.chars().filter(|it| !it.is_whitespace()) {
             app::input(&mut run.state, Code::Char(key));
         }
-        assert!(!run.lab().has_fault(), "{text}");
+        assert!(!run.lab().run.has_fault(), "{text}");
     }
 }
 

@@ -86,7 +86,7 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
     let (lab, screen) = (run.state.lab.as_ref().expect("an open run"), Screen::of(run, size));
     let (session, text) = (lab.session(), screen.text());
     let context = format!("{} at {size:?}\n{text}", run.name);
-    for node in &lab.snapshot.nodes {
+    for node in &lab.run.snapshot.nodes {
         let card = screen.text_in(screen.card(node.address));
         let role = match node.process_state {
             ProcessState::Up => {
@@ -98,11 +98,11 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
         // A lagging validator's own idea of whose turn it is does not count.
         let is_lagging = session.facts().leadership == Leadership::Rotating
             && node.process_state == ProcessState::Up
-            && lab.snapshot.nodes.iter().any(|it| it.status.leader != node.status.leader);
+            && lab.run.snapshot.nodes.iter().any(|it| it.status.leader != node.status.leader);
         let has_role = card.contains(&role[..role.len().min(4)])
             || is_lagging && ["vali", "prop", "lead"].iter().any(|it| card.contains(it));
         assert!(card.contains(&format!("{} ", node.address)) && has_role, "{context}");
-        let (fault, stage) = &lab.faults[0];
+        let (fault, stage) = &lab.run.faults[0];
         let is_hit = session.targets_of(fault.id).is_some_and(|all| all.contains(&node.address));
         let names =
             [faults::class(&fault.spec).title(), fault.spec.title(), short_name(&fault.spec)];
@@ -110,8 +110,8 @@ fn check_cards(run: &Run<'_>, size: (u16, u16)) {
         assert!(is_named || !is_hit || *stage == faultlab_lab::FaultStatus::Healed, "{context}");
     }
     let is_counted =
-        (1..lab.snapshot.clients).any(|more| text.contains(&format!("+{more} client")));
-    assert!(lab.snapshot.clients == 0 || text.contains("c1 ") || is_counted, "{context}");
+        (1..lab.run.snapshot.clients).any(|more| text.contains(&format!("+{more} client")));
+    assert!(lab.run.snapshot.clients == 0 || text.contains("c1 ") || is_counted, "{context}");
     if let Some(Body::Table(table)) = run.summary(|it| it.diagram.clone()).map(|it| it.body) {
         let is_whole = table.columns.iter().all(|column| text.contains(&column.heading));
         assert!(is_whole || text.contains(" more column"), "{context}");
@@ -122,7 +122,7 @@ fn check_all(variants: &[&'static Variant]) {
     let mut tally = Tally::default();
     for (name, variant) in share(in_every_protocol(variants)) {
         let mut run = Run::open(name, 1, &mut tally);
-        if run.lab().snapshot.nodes.len() <= 7 && run.inject(variant, 0) {
+        if run.lab().run.snapshot.nodes.len() <= 7 && run.inject(variant, 0) {
             run.advance(613);
             for size in [(80, 24), USUAL] {
                 check_cards(&run, size);
@@ -145,7 +145,7 @@ fn every_size_and_theme_can_be_drawn_in_motion() {
         let mut run = Run::open(name, 1, &mut tally);
         run.inject(variants[index % variants.len()], 0);
         run.state.theme = Theme::default().without_colour().with_ascii(true);
-        run.lab().running = true;
+        run.lab().run.running = true;
         for frame in 0..60 {
             tick(&mut run.state, 100_000, &mut || false);
             run.state.options.reduced_motion = frame % 3 == 0;
@@ -226,8 +226,8 @@ fn a_lie_has_the_faults_colour_and_shows_its_value() {
     let mut run = Run::open("pbft-steady", 1, &mut tally);
     run.press("6c");
     let is_proposed = |lab: &Lab| {
-        lab.snapshot.flights.iter().any(|it| {
-            it.sent_at > lab.faults[0].0.at
+        lab.run.snapshot.flights.iter().any(|it| {
+            it.sent_at > lab.run.faults[0].0.at
                 && (lab.session().facts().proposal)(&it.summary).is_some()
         })
     };
@@ -308,17 +308,17 @@ fn the_cards_the_fault_keys_and_the_hint_can_be_clicked() {
         let mut tally = Tally::default();
         let mut run = Run::open("steady", 1, &mut tally);
         let class = |run: &mut Run<'_>| {
-            faults::class(&run.lab().faults.last().expect("a fault").0.spec).digit
+            faults::class(&run.lab().run.faults.last().expect("a fault").0.spec).digit
         };
         click(&mut run, size, "n4 follower");
         click(&mut run, size, "1 crash-stop");
         assert_eq!(
-            (class(&mut run), run.lab().snapshot.nodes[3].process_state),
+            (class(&mut run), run.lab().run.snapshot.nodes[3].process_state),
             ('1', ProcessState::Down)
         );
         click(&mut run, size, "0 heal");
         run.advance(500);
-        (run.state.toast, run.lab().event) = (None, None);
+        (run.state.toast, run.lab().run.event) = (None, None);
         for (hint, digit) in [("Crash the leader", '1'), ("Make the leader lie", '6')] {
             click(&mut run, size, hint);
             assert_eq!(class(&mut run), digit);
@@ -330,6 +330,6 @@ fn the_cards_the_fault_keys_and_the_hint_can_be_clicked() {
         // A class with variants opens its menu, whose items are not taken for keys.
         click(&mut run, size, "3 omission");
         click(&mut run, size, "receive omission");
-        assert_eq!(run.lab().faults[4].0.spec.title(), "receive omission");
+        assert_eq!(run.lab().run.faults[4].0.spec.title(), "receive omission");
     }
 }

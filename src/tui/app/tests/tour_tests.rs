@@ -207,14 +207,18 @@ fn follow(name: &str, seed: u64, (hesitation, is_real_time): (usize, bool)) {
     let mut run = Run::fresh(name, seed, &mut tally);
     if is_real_time {
         run.press("-");
-        while run.lab().speed.within(1_000_000).0 < 1_000_000 {
+        while run.lab().run.speed.within(1_000_000).0 < 1_000_000 {
             run.press("+");
         }
     }
     run.obey(hesitation);
     run.watch_lab_experiment(within);
-    if run.lab().has_fault() {
-        assert!(run.obey(hesitation).starts_with("Heal") && !run.lab().has_fault(), "{}", run.name);
+    if run.lab().run.has_fault() {
+        assert!(
+            run.obey(hesitation).starts_with("Heal") && !run.lab().run.has_fault(),
+            "{}",
+            run.name
+        );
     }
     run.obey(hesitation);
     run.watch_lab_experiment(beyond);
@@ -290,7 +294,7 @@ fn a_fault_by_hand_is_told_like_the_lab_experiment() {
     for (name, nodes, keys, is_beyond) in share(cases.to_vec()) {
         let mut run = Run::open(name, 1, &mut tally);
         for node in nodes {
-            run.lab().selection = Selection::Member(Address::Node(*node));
+            run.lab().run.selection = Selection::Member(Address::Node(*node));
             run.press(keys);
         }
         run.press(" ");
@@ -346,7 +350,7 @@ fn a_rewound_or_replayed_lab_experiment_is_told_again() {
         }
         run.lab().seek(Seek::Time(Instant(1_999_000)));
         run.press(" ");
-        while run.lab().faults.is_empty() {
+        while run.lab().run.faults.is_empty() {
             run.wait(1);
         }
         assert_eq!(run.listen(|_, _| ()), told);
@@ -364,7 +368,7 @@ fn an_armed_fault_says_what_it_waits_for_and_a_split_transaction_stays_in_the_ta
         "{headline}"
     );
     run.press("n");
-    assert_eq!(run.lab().faults.len(), 1, "an active fault would spoil the second experiment");
+    assert_eq!(run.lab().run.faults.len(), 1, "an active fault would spoil the second experiment");
     run.press("0n");
     run.advance(2_000);
     let text = Screen::of(&run, (120, 27)).text();

@@ -14,7 +14,7 @@ impl Run<'_> {
         let lab = self.lab();
         let from = lab.session().clock();
         // The reruns that mark causes take most of the time, and have no part in the speed.
-        (lab.running, lab.limits.attribution_events) = (true, 0);
+        (lab.run.running, lab.limits.attribution_events) = (true, 0);
         (0..seconds * 1_000_000 / FRAME_US).for_each(|_| lab.tick(FRAME_US, &mut || false));
         lab.session().clock().since(from)
     }
@@ -48,9 +48,9 @@ fn the_clock_rests_until_a_fault_and_a_timed_restart_comes_within_15_seconds() {
     assert!(run.rests());
     run.press("2k");
     assert!(run.play(1) < Span::millis(120), "the fault itself can be watched");
-    assert_eq!(run.lab().snapshot.nodes[0].process_state, ProcessState::Down);
+    assert_eq!(run.lab().run.snapshot.nodes[0].process_state, ProcessState::Down);
     run.play(14);
-    assert_eq!(run.lab().snapshot.nodes[0].process_state, ProcessState::Up);
+    assert_eq!(run.lab().run.snapshot.nodes[0].process_state, ProcessState::Up);
     assert!(!run.is_undecided());
     assert!(run.rests(), "the clock rests again");
 }
@@ -61,7 +61,7 @@ fn a_scheduled_fault_comes_within_ten_seconds_and_is_not_skipped() {
     let mut run = Run::open("leader-crash", 1, &mut tally);
     run.play(10);
     let (now, (fault, _)) =
-        (run.lab().snapshot.now, run.lab().faults.first().expect("it came").clone());
+        (run.lab().run.snapshot.now, run.lab().run.faults.first().expect("it came").clone());
     assert!(now.since(fault.at) < Span::millis(500), "{now}");
 }
 
@@ -76,7 +76,7 @@ fn each_verdict_and_each_recovery_comes_within_15_seconds() {
             for _ in 0..15 {
                 played = played + run.play(1);
                 // Suspicions come and go, and without clients nothing else is ever a verdict.
-                was_told |= run.lab().snapshot.clients == 0 && !run.is_undecided();
+                was_told |= run.lab().run.snapshot.clients == 0 && !run.is_undecided();
             }
             // A violation is final, so it needs no time to show.
             let is_final = run.screen((80, 24)).contains("Unsafe: ");

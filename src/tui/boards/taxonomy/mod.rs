@@ -171,7 +171,7 @@ impl Taxonomy {
 
 /// Returns the index in `DESCRIPTIONS` of the class of the last fault that the user injected.
 fn last_injected_class(lab: &Lab) -> Option<usize> {
-    let (fault, _) = lab.faults.iter().rfind(|(fault, _)| fault.origin == Origin::User)?;
+    let (fault, _) = lab.run.faults.iter().rfind(|(fault, _)| fault.origin == Origin::User)?;
     let class = describe::class(&fault.spec);
     DESCRIPTIONS.iter().position(|description| description.class().name == class.name)
 }

@@ -63,7 +63,7 @@ impl Event {
 /// Builds the fault, error and failure sections for a causal chain. Without a chain, describes the
 /// run's latest faults instead.
 pub(super) fn sections(lab: &Lab, chain: Option<&Chain>) -> [Section; 3] {
-    let run = Assessment::with_scene(lab.session(), &lab.snapshot);
+    let run = lab.run.assessment();
     [
         Section { label: "FAULT", style: StyleRole::Active, content: fault(lab, chain) },
         Section { label: "ERROR", style: StyleRole::Error, content: error(lab, &run, chain) },
@@ -73,7 +73,7 @@ pub(super) fn sections(lab: &Lab, chain: Option<&Chain>) -> [Section; 3] {
 
 fn fault(lab: &Lab, chain: Option<&Chain>) -> Content {
     let session = lab.session();
-    let all = lab.faults.iter();
+    let all = lab.run.faults.iter();
     let mut shown: Vec<&(Fault, FaultStatus)> = match chain {
         Some(chain) => all.filter(|(fault, _)| blames(chain, fault)).collect(),
         None => all.rev().take(FAULTS_MAX).collect(),

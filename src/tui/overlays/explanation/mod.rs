@@ -112,7 +112,7 @@ fn waiting_notice(lab: &Lab) -> Option<String> {
         return Some(progress);
     }
     // The run is still fast-forwarding to a later time.
-    lab.jump.is_some().then(|| "Playing on, to see what it does.".to_owned())
+    lab.run.jump.is_some().then(|| "Playing on, to see what it does.".to_owned())
 }
 
 /// Says which reruns are in progress.
@@ -305,7 +305,7 @@ mod tests {
 
     fn advance_secs(state: &mut State, seconds: u64) {
         let lab = state.lab.as_mut().expect("a run is open");
-        lab.running = false;
+        lab.run.running = false;
         lab.simulate_to(lab.session().clock() + Span::secs(seconds), u64::MAX);
         lab.refresh();
     }
@@ -337,7 +337,7 @@ mod tests {
     #[test]
     fn the_question_that_the_overview_asks_is_the_one_that_is_answered() {
         let mut state = opened(builtin::DEFAULT, 1);
-        let leader = state.lab.as_ref().and_then(|lab| lab.leader()).expect("it has one");
+        let leader = state.lab.as_ref().and_then(|lab| lab.run.leader()).expect("it has one");
         state
             .lab
             .as_mut()
@@ -399,7 +399,7 @@ mod tests {
         assert!(search.best.is_some(), "{:?}", search.summary);
         app::perform(&mut state, Command::Remedy);
         let lab = state.lab.as_ref().expect("another run is open");
-        assert!(lab.running && lab.session().clock() == faultlab_sim::Instant::ZERO);
+        assert!(lab.run.running && lab.session().clock() == faultlab_sim::Instant::ZERO);
         assert_eq!(lab.session().scenario().faults.len(), 1, "the rerun has the same fault");
     }
 }

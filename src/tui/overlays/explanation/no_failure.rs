@@ -17,7 +17,7 @@ use crate::tui::widgets::assessment_text;
 /// Returns a line such as "none so far", or `None` if something has failed. `is_contained` is
 /// whether the page shows a mechanism that contained the error.
 pub(super) fn line(lab: &Lab, is_contained: bool) -> Option<String> {
-    let run = Assessment::with_scene(lab.session(), &lab.snapshot);
+    let run = lab.run.assessment();
     // A run without clients has nobody to see a failure, so a violation counts as one there.
     if run.failure().is_some() || (!run.cluster.has_clients && run.violation().is_some()) {
         return None;

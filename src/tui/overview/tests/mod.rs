@@ -18,9 +18,9 @@ fn drawn(lab: &Lab, (width, height): (u16, u16), theme: &Theme) -> String {
     let active = lab.session().active_findings();
     let run = RunView {
         session: lab.session(),
-        snapshot: &lab.snapshot,
+        snapshot: &lab.run.snapshot,
         active_findings: &active,
-        faults: &lab.faults,
+        faults: &lab.run.faults,
         chains: &lab.explanations,
     };
     let (options, keymap) = (ViewOptions::at_rest(theme), Keymap::default());

@@ -10,7 +10,7 @@ use crate::tui::input::fault_keys;
 use crate::tui::views::view_inputs::Selection;
 
 fn is_latent(lecturer: &mut Lecturer) -> bool {
-    lecturer.lab().faults.last().is_some_and(|(_, status)| *status == FaultStatus::Latent)
+    lecturer.lab().run.faults.last().is_some_and(|(_, status)| *status == FaultStatus::Latent)
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn a_gray_fault_follows_the_clients_to_another_node() {
         lecturer.skip(3_000);
         lecturer.press("5⏎");
         lecturer.skip(3_000);
-        assert_eq!(lecturer.lab().faults.len(), 2, "{name}");
+        assert_eq!(lecturer.lab().run.faults.len(), 2, "{name}");
         assert!(!is_latent(&mut lecturer), "{name}");
     }
 }
@@ -35,8 +35,8 @@ fn a_gray_fault_follows_the_clients_to_another_node() {
 #[test]
 fn a_selected_follower_keeps_the_fault_and_the_hint_makes_it_the_leader() {
     let mut lecturer = Lecturer::in_lab("steady");
-    let follower = if lecturer.lab().leader() == Some(Address::Node(3)) { 4 } else { 3 };
-    lecturer.lab().selection = Selection::Member(Address::Node(follower));
+    let follower = if lecturer.lab().run.leader() == Some(Address::Node(3)) { 4 } else { 3 };
+    lecturer.lab().run.selection = Selection::Member(Address::Node(follower));
     lecturer.press("5⏎");
     lecturer.skip(600);
     lecturer.wait();
@@ -66,13 +66,13 @@ fn no_hint_heals_a_latent_fault_and_its_keys_activate_it() {
         for variant in ('1'..='9').flat_map(fault_keys::variants) {
             let mut lecturer = Lecturer::in_lab(name);
             let last = lecturer.session().scenario().nodes;
-            lecturer.lab().selection = Selection::Member(Address::Node(last));
+            lecturer.lab().run.selection = Selection::Member(Address::Node(last));
             lecturer.lab().inject(variant);
             lecturer.skip(3_500);
             if !is_latent(&mut lecturer) {
                 continue;
             }
-            lecturer.lab().running = false;
+            lecturer.lab().run.running = false;
             lecturer.wait();
             let screen = lecturer.screen();
             let place = format!("{name}, {}", variant.name);
@@ -83,15 +83,15 @@ fn no_hint_heals_a_latent_fault_and_its_keys_activate_it() {
             };
             advised += 1;
             if keys == "1" {
-                lecturer.lab().selection =
-                    Selection::Member(lecturer.lab().leader().expect("a leader"));
+                lecturer.lab().run.selection =
+                    Selection::Member(lecturer.lab().run.leader().expect("a leader"));
             }
             let (tries, millis) = if keys.starts_with('m') { (4, 503) } else { (1, 5_000) };
             for _ in 0..tries {
                 lecturer.press(keys);
                 lecturer.skip(millis);
             }
-            assert_ne!(lecturer.lab().faults[0].1, FaultStatus::Latent, "{place}: {screen}");
+            assert_ne!(lecturer.lab().run.faults[0].1, FaultStatus::Latent, "{place}: {screen}");
         }
     }
     println!("{advised} advised; no way found: {unadvised:#?}");

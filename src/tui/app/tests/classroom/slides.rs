@@ -47,7 +47,7 @@ fn every_slide_opens_in_a_running_lab_and_one_key_returns() {
             if lecturer.session().scenario().services().is_none() {
                 assert!(!is_settled || nodes(lecturer.session()) == before, "{place}");
                 assert!(!lecturer.session().scenario().monitors.is_empty(), "{place}");
-                assert!(lecturer.lab().running, "{place}");
+                assert!(lecturer.lab().run.running, "{place}");
             }
             lecturer.press("r");
             assert_eq!(lecturer.screen(), slide, "{place}");

@@ -49,7 +49,7 @@ impl Run<'_> {
     }
 
     fn select(&mut self, node: u16) {
-        self.lab().selection = Selection::Member(Address::Node(node));
+        self.lab().run.selection = Selection::Member(Address::Node(node));
     }
 
     fn go_back_to(&mut self, millis: u64) {

@@ -70,7 +70,7 @@ fn each_protocols_comparison_shows_the_difference_in_its_picture() {
         let mut run = Run::fresh(name, seed, &mut tally);
         run.press("n");
         run.see_walkthrough();
-        if run.lab().has_fault() {
+        if run.lab().run.has_fault() {
             run.press("0");
         }
         run.press("n");
@@ -150,7 +150,7 @@ fn each_defence_is_judged_by_what_both_runs_have_done() {
         if seed % 3 == 0 {
             run.press("22");
             run.advance(6_000);
-            run.lab().last_target = None;
+            run.lab().run.last_target = None;
         }
         run.press(keys);
         run.see_walkthrough();
@@ -217,7 +217,7 @@ fn a_defence_is_offered_only_where_it_can_make_a_difference() {
     for (node, is_on, is_offered) in [(1, false, true), (2, false, false), (1, true, false)] {
         let mut run = Run::open("steady", 1, &mut tally);
         run.lab().apply(RunCommand::Set { switch: "check_quorum".to_owned(), on: is_on });
-        run.lab().selection = Selection::Member(Address::Node(node));
+        run.lab().run.selection = Selection::Member(Address::Node(node));
         run.press("88");
         run.advance(100);
         assert_eq!(

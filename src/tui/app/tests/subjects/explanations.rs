@@ -68,7 +68,7 @@ fn a_mechanism_that_the_steps_show_is_named() {
     let mut tally = Tally::default();
     for (name, node, keys, words) in cases {
         let mut run = Run::open(name, 1, &mut tally);
-        run.lab().selection = Selection::Member(Address::Node(node));
+        run.lab().run.selection = Selection::Member(Address::Node(node));
         run.press(keys);
         run.see_walkthrough();
         let page = run.ask_why();

@@ -80,7 +80,7 @@ impl Run<'_> {
             let lab = self.lab();
             if !(lab.why.is_waiting
                 || lab.analysis.is_some()
-                || lab.jump.is_some()
+                || lab.run.jump.is_some()
                 || lab.waits_for_other())
             {
                 return;
@@ -151,7 +151,7 @@ impl Run<'_> {
             let text = self.text(LARGE);
             let rows = text.lines().skip(2).skip_while(|row| !row.trim().is_empty());
             let picture = rows.collect::<Vec<_>>().join("\n");
-            let is_grid = self.lab().snapshot.nodes.len() > 9 && !picture.contains("──►");
+            let is_grid = self.lab().run.snapshot.nodes.len() > 9 && !picture.contains("──►");
             let is_drawn =
                 names(step).is_empty() || is_grid || !names(step).is_disjoint(&names(&picture));
             if !one_line(&page).contains(step)

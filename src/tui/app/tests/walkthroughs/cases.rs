@@ -141,10 +141,10 @@ fn every_protocol_with_a_failover_or_a_quorum_tells_of_it() {
             (voting.voters, voting.needed)
         });
         while voters.len() > needed {
-            run.lab().selection = Selection::Member(voters.remove(0));
+            run.lab().run.selection = Selection::Member(voters.remove(0));
             run.telling_of("1");
         }
-        run.lab().selection = Selection::Member(voters[(seed % needed as u64) as usize]);
+        run.lab().run.selection = Selection::Member(voters[(seed % needed as u64) as usize]);
         let telling = run.telling_of(if seed > 2 { "1" } else { "88" });
         telling.assert_tells(|fact| {
             matches!(fact, Fact::LacksQuorum { .. } | Fact::NoSideHasQuorum { .. })

@@ -20,7 +20,7 @@ fn a_latent_fault_gets_no_credit_for_what_an_earlier_one_does() {
     let mut tally = Tally::default();
     for seed in share(1..=4) {
         let mut run = Run::open("steady", seed, &mut tally);
-        let leader = run.lab().leader().expect("a leader").index() as u16;
+        let leader = run.lab().run.leader().expect("a leader").index() as u16;
         run.aim_at((leader + 1) % 5 + 1);
         run.telling_of("3s");
         run.aim_at((leader + 2) % 5 + 1);
@@ -39,7 +39,7 @@ fn a_fault_that_adds_nothing_to_an_outage_is_not_told_as_its_cause() {
     let mut run = Run::open("multi-paxos-steady", 3, &mut tally);
     run.telling_of("7v");
     let running =
-        run.lab().snapshot.nodes.iter().position(|node| node.process_state == ProcessState::Up);
+        run.lab().run.snapshot.nodes.iter().position(|node| node.process_state == ProcessState::Up);
     run.aim_at(running.expect("a node between two crashes") as u16 + 1);
     let telling = run.telling_of("1");
     assert!(!telling.facts.iter().any(|fact| matches!(fact, Fact::GivesUp { .. })), "{telling:#?}");
@@ -53,7 +53,7 @@ fn elections_are_not_told_as_one_lost_message() {
     let mut tally = Tally::default();
     for seed in share(1..=4) {
         let mut run = Run::open("steady", seed, &mut tally);
-        let leader = run.lab().leader().expect("a leader").index() as u16;
+        let leader = run.lab().run.leader().expect("a leader").index() as u16;
         run.aim_at((leader + 1) % 5 + 1);
         let telling = run.telling_of("8d");
         let is_ending =

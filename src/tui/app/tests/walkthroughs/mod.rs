@@ -133,7 +133,7 @@ struct Heard {
 impl Heard {
     fn follow(&mut self, mut run: Run<'_>) {
         self.faults.push(run.hear_walkthrough());
-        if run.lab().has_fault() {
+        if run.lab().run.has_fault() {
             run.heal();
             run.lab().refresh();
             self.repairs.push(run.hear_walkthrough());
