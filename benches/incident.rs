@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use faultlab::testing::State;
 use faultlab::testing::app::{self, draw};
 use faultlab::testing::input::Code;
-use faultlab::testing::screen_context::builtin_content;
-use faultlab::testing::screen_context::startup_options::StartupOptions;
+use faultlab::testing::screen::builtin_content;
+use faultlab::testing::screen::startup_options::StartupOptions;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

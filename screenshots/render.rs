@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use faultlab::testing::State;
-use faultlab::testing::app::controllers::{design, on_call, open_home_selection};
+use faultlab::testing::app::open::{design, home_entries, on_call};
 use faultlab::testing::app::{self, draw};
 use faultlab::testing::export::svg::{ExportPalette, svg};
 use faultlab::testing::input::Code;
-use faultlab::testing::screen_context::builtin_content;
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::screen::builtin_content;
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab_lab::read_scenario;
 use faultlab_lab::scenario::builtin;
 use faultlab_sim::Span;
@@ -45,7 +45,7 @@ fn play(state: &mut State, keys: &str, millis: u64) {
     for key in keys.chars() {
         app::input(state, Code::Char(key));
     }
-    if let Some(lab) = &mut state.lab {
+    if let Some(lab) = state.lab_mut() {
         lab.simulate_to(lab.session().clock() + Span::millis(millis), u64::MAX);
         lab.refresh();
     }
@@ -83,7 +83,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let write =
         |name: &str, picture: String| std::fs::write(folder.join(format!("{name}.svg")), picture);
     let mut home = open(StartScreen::Home);
-    open_home_selection::list(&mut home);
+    home_entries::list(&mut home);
     let paper = ExportPalette::of(&home.theme);
     write("home", svg(&screen(&mut home, (100, 30)), &paper))?;
     play(&mut home, "T5", 0);
@@ -91,7 +91,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for (name, scenario, millis, size) in STILLS {
         let mut state = lab(scenario);
         play(&mut state, "", millis - PLAYED_MILLIS);
-        while state.lab.as_ref().is_some_and(|lab| lab.session().clock().0 < millis * 1_000) {
+        while state.lab().is_some_and(|lab| lab.session().clock().0 < millis * 1_000) {
             app::tick(&mut state, 33_000, &mut || false);
         }
         write(name, svg(&screen(&mut state, *size), &paper))?;

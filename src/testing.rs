@@ -2,8 +2,8 @@
 //!
 //! Only the `testing` feature compiles this module, and it has no stable API.
 
-pub use crate::tui::app::state::State;
-pub use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+pub use crate::tui::screen::State;
+pub use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 pub use crate::tui::views::view_inputs::{Pane, RunView, Selection, ViewOptions};
 pub use crate::tui::widgets::theme::Theme;
 
@@ -16,7 +16,7 @@ macro_rules! expose {
     };
 }
 
-expose!(tui: app, export, input, lab, overlays, overview, screen_context, talk, terminal, views, widgets);
+expose!(tui: app, exercise, export, help, input, lab, overview, screen, search, talk, terminal, views, widgets);
 expose!(cli: files);
 
 /// Returns the definition of the program's commands and flags.

@@ -6,14 +6,13 @@ use std::io::{self, Sink};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use faultlab::testing::app;
-use faultlab::testing::app::controllers::open_home_selection;
-use faultlab::testing::app::state::Overlay;
-use faultlab::testing::app::touch_buttons::{self, Button};
+use faultlab::testing::app::open::home_entries;
 use faultlab::testing::input::Code;
-use faultlab::testing::screen_context::{OpenScreen, builtin_content};
+use faultlab::testing::screen::builtin_content;
+use faultlab::testing::screen::buttons::{self, Button};
+use faultlab::testing::search::Palette;
 use faultlab::testing::terminal::worker;
-use faultlab::testing::{StartScreen, StartupOptions, State};
+use faultlab::testing::{StartScreen, StartupOptions, State, app};
 use faultlab_course::lessons::LessonProgress;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::Rect;
@@ -62,9 +61,9 @@ fn options() -> StartupOptions {
 }
 
 fn list_home_entries(state: &mut State) {
-    let is_searching = matches!(state.overlay, Some(Overlay::Palette(_)));
-    if state.home.listed.is_none() && (state.open_screen == OpenScreen::Home || is_searching) {
-        open_home_selection::list(state);
+    let is_searching = state.stack.top_is::<Palette>();
+    if state.home().listed.is_none() && (state.stack.is_home() || is_searching) {
+        home_entries::list(state);
     }
 }
 
@@ -202,8 +201,8 @@ impl User {
             }
         }
         while self.state.is_computing_while_paused()
-            && self.state.lab.is_none()
-            && self.state.overlay.is_none()
+            && self.state.lab().is_none()
+            && !self.state.stack.has_overlay()
         {
             self.frame();
         }
@@ -220,7 +219,7 @@ impl User {
 
     /// Lists the keys that the screen offers.
     pub fn offered_keys(&self) -> Vec<String> {
-        touch_buttons::of(&self.state).into_iter().map(|button| button.key).collect()
+        buttons::of(&self.state).into_iter().map(|button| button.key).collect()
     }
 
     pub fn state(&self) -> &State {

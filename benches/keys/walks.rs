@@ -1,7 +1,7 @@
 //! The keys that a user presses in each part of the program.
 
 use faultlab::testing::StartScreen;
-use faultlab::testing::screen_context::builtin_content;
+use faultlab::testing::screen::builtin_content;
 use faultlab_assets::TALKS;
 use faultlab_course::lessons::LessonProgress;
 use faultlab_lessons::{COURSE, LESSONS};
@@ -90,7 +90,7 @@ fn lessons(user: &mut User) {
 fn diagnose(user: &mut User) {
     user.press_all("down p e");
     for class in 1..=9 {
-        if user.state().lab.is_none() {
+        if user.state().lab().is_none() {
             user.press_all(&format!("{class} enter"));
         }
     }
@@ -101,7 +101,7 @@ fn tasks(user: &mut User) {
     for (name, _) in &LESSONS[COURSE..] {
         open_lesson(user, name, name);
         let nearly_done = finish_lesson(user, name, |user| {
-            if user.state().lab.is_none() {
+            if user.state().lab().is_none() {
                 return diagnose(user);
             }
             if is_offered(user, "x") {
@@ -120,12 +120,7 @@ fn tasks(user: &mut User) {
 fn talks(user: &mut User) {
     for (name, _) in TALKS {
         open_named(user, &format!("talk/{name}"));
-        while user
-            .state()
-            .presenter
-            .as_ref()
-            .is_some_and(|show| show.talk.after(show.stop).is_some())
-        {
+        while user.state().presenter().is_some_and(|show| show.talk.after(show.stop).is_some()) {
             user.press("pagedown");
         }
         user.press_all("pageup pageup pageup r F f5");

@@ -20,8 +20,8 @@ use super::{CliError, Result, progress_file, resolve_run_argument, talk_state};
 use crate::cli::files;
 use crate::tui;
 use crate::tui::app::talk_rehearsal;
-use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::{
+use crate::tui::screen::builtin_content;
+use crate::tui::screen::startup_options::{
     EntryKind, HomeEntry, Shared, StartScreen, StartupOptions,
 };
 
@@ -123,8 +123,8 @@ fn run(
 ) -> Result<ExitCode> {
     super::output::progress_line::stop();
     tui::terminal::run_prepared(start, options, headless_alternative, &|state: &mut tui::State| {
-        state.app.save_theme = Some(save_theme);
-        state.app.save_replay = Some(write_replay);
+        state.save_theme = Some(save_theme);
+        state.save_replay = Some(write_replay);
         prepare(state);
     })
     .map_err(CliError::Terminal)

@@ -49,7 +49,7 @@ use serde::Serialize;
 
 use self::output::control_characters::{escaped_json, printable};
 use crate::cli::files::FileError;
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::screen::startup_options::StartScreen;
 
 /// Exit code for a run that did not meet its expectations.
 pub(crate) const NOT_AS_EXPECTED: u8 = 1;

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use color_eyre::eyre::Result;
 use faultlab_lab::Session;
 
-use super::screen_context::startup_options::{StartScreen, StartupOptions};
+use super::screen::startup_options::{StartScreen, StartupOptions};
 use super::terminal::{WITHOUT_TERMINAL, run_prepared};
 
 /// What [`run`] opens.

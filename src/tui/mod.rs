@@ -2,12 +2,11 @@
 //!
 //! Keys become commands, commands update the state, and the state is drawn.
 //!
-//! Data flows one way. The keymap turns a key into a command, and `app` applies it to the screen in
-//! front or to the `State`, which owns the `Session`. `app::draw` draws the state without modifying
-//! it. `terminal` contains the event loop. Only it and `input` read the clock.
+//! The `State` is a stack of screens, which all implement the trait in `screen`. Each has a module
+//! here. `app` gives each key to the top one, and draws them without modifying anything. `terminal`
+//! contains the event loop. Only it and `input` read the clock.
 //!
-//! Non-goals: file I/O and argument parsing, which the caller of `run` handles. Input reaches the
-//! simulation only through `Session::apply` and `Session::seek`.
+//! Non-goals: file I/O and argument parsing, which the caller of `run` handles.
 //!
 //! CONTRIBUTING.md says how to add a screen or a command.
 
@@ -17,28 +16,29 @@ pub(crate) mod boards;
 mod cast;
 pub(crate) mod course;
 pub(crate) mod design;
-mod exercise;
+mod dialogs;
+pub(crate) mod exercise;
 pub(crate) mod export;
+mod glossary;
+pub(crate) mod help;
 pub(crate) mod home;
 pub(crate) mod incident;
 pub(crate) mod input;
 pub(crate) mod lab;
 #[cfg(feature = "terminal")]
 mod library_front;
-mod manual;
 pub(crate) mod oncall;
-pub(crate) mod overlays;
 pub(crate) mod overview;
 mod page;
 pub(crate) mod results;
-pub(crate) mod screen_context;
-mod slide;
+pub(crate) mod screen;
+pub(crate) mod search;
 pub(crate) mod talk;
 #[cfg(feature = "terminal")]
 pub(crate) mod terminal;
 pub(crate) mod views;
 pub(crate) mod widgets;
 
-pub(crate) use app::state::State;
 #[cfg(feature = "terminal")]
 pub use library_front::{Options, Start, run};
+pub(crate) use screen::State;

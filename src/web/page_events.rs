@@ -10,15 +10,17 @@ use serde::{Deserialize, Serialize};
 
 use super::storage;
 use crate::tui::State;
-use crate::tui::app::state::Overlay;
-use crate::tui::app::touch_buttons::{self, Button};
-use crate::tui::app::{self, controllers, draw};
+use crate::tui::app::{self, draw, open};
 use crate::tui::export::html;
 use crate::tui::export::svg::ExportPalette;
 use crate::tui::home::user_lessons::in_a_line;
 use crate::tui::input::{Code, Event, Key, Modifiers, Mouse};
-use crate::tui::screen_context::startup_options::StartScreen;
-use crate::tui::screen_context::{OpenScreen, builtin_content};
+use crate::tui::lab::dialogs::share::Share;
+use crate::tui::lab::explanation::Explanation;
+use crate::tui::screen::builtin_content;
+use crate::tui::screen::buttons::{self, Button};
+use crate::tui::screen::startup_options::StartScreen;
+use crate::tui::search::Palette;
 
 /// Compute budget per frame in milliseconds, small enough that a key takes effect in the next
 /// frame.
@@ -167,11 +169,11 @@ impl Page {
                 // Ignore invalid progress data, because the window that stored it has already
                 // reported the error.
                 let _ = storage::merge_progress(&text);
-                self.state.home.listed = None;
+                self.state.home_mut().listed = None;
             }
             Request::Merge(text) => {
                 let merged = text.map_or(Ok(()), |text| storage::merge_progress(&text));
-                self.state.home.listed = None;
+                self.state.home_mut().listed = None;
                 return serde_json::to_string(&merged.map(|()| storage::progress()))
                     .unwrap_or_default();
             }
@@ -184,19 +186,18 @@ impl Page {
         let Some(event) = event else { return };
         app::input(&mut self.state, event);
         self.state.suspend = false;
-        if self.state.presenter.is_some() {
+        if self.state.is_presenting() {
             // During a talk, turn a quit request into a confirmation prompt.
             app::should_exit(&mut self.state);
         }
         if std::mem::take(&mut self.state.quit) {
             // A web page cannot quit, so go to the home screen instead. The run stays open and
             // nothing is lost, so the user is not asked to confirm.
-            if self.state.open_screen == OpenScreen::Home {
+            if self.state.stack.is_home() {
                 self.state.show_toast("this is the home screen; close the tab to quit");
             }
-            (self.state.overlay, self.state.presenter, self.state.skips_confirmation) =
-                (None, None, false);
-            self.state.open_screen = OpenScreen::Home;
+            self.state.skips_confirmation = false;
+            self.state.stack.go_home();
         }
     }
 
@@ -207,10 +208,8 @@ impl Page {
 
     /// Opens the replay token, lesson, scenario, on-call case or brief in the URL fragment.
     fn open_fragment(&mut self, fragment: &str) {
-        let case = controllers::on_call::open_link(&mut self.state, fragment);
-        if let Some(opened) =
-            case.or_else(|| controllers::design::open_link(&mut self.state, fragment))
-        {
+        let case = open::on_call::open_link(&mut self.state, fragment);
+        if let Some(opened) = case.or_else(|| open::design::open_link(&mut self.state, fragment)) {
             self.error = opened.err().map(|why| format!("Cannot open this link: {why}"));
             return;
         }
@@ -230,7 +229,7 @@ impl Page {
             let read = read_lesson(name, &text).map_err(|report| in_a_line(&report));
             read.map(|_| {
                 storage::put_lesson(name, text);
-                controllers::load_user_lessons::read(&mut self.state);
+                open::user_lessons::read(&mut self.state);
                 StartScreen::Lesson(name.to_owned())
             })
         } else {
@@ -242,7 +241,7 @@ impl Page {
     fn start(&mut self, start: Result<StartScreen, String>, what: &str) {
         self.error = None;
         match start {
-            Ok(start) => self.state.discard_run(|state| state.open(start)),
+            Ok(start) => self.state.follow_link(|state| state.open(start)),
             Err(why) => self.error = Some(format!("{what}: {why}")),
         }
     }
@@ -265,8 +264,8 @@ impl Page {
     /// Draws the screen and returns the changes since the previous frame as JSON.
     pub(crate) fn draw(&mut self) -> String {
         let state = &mut self.state;
-        if state.home.listed.is_none() {
-            controllers::open_home_selection::list(state);
+        if state.home().listed.is_none() {
+            open::home_entries::list(state);
         }
         let area = Rect::new(0, 0, state.size.0, state.size.1);
         let mut buffer = Buffer::empty(area);
@@ -276,12 +275,10 @@ impl Page {
         let is_new = |(k, row): &(usize, &String)| self.rows.get(*k) != Some(*row);
         let changed = rows.iter().enumerate().filter(is_new);
         let changed = changed.map(|(k, row)| (k, row.clone())).collect();
-        let buttons = touch_buttons::of(state);
+        let buttons = buttons::of(state);
         let are_new = buttons != self.buttons;
-        let shared = match &state.overlay {
-            Some(Overlay::Share(shared)) => Some(shared.token.clone()),
-            _ => None,
-        };
+        let shared =
+            state.stack.top().downcast::<Share>().map(|dialog| dialog.shared.token.clone());
         let changes = Changes {
             rows: changed,
             height: rows.len(),
@@ -290,7 +287,7 @@ impl Page {
             busy: state.is_busy(),
             cursor: state.drawn.cursor.map(|at| (at.x, at.y)),
             tab: needs_tab(state),
-            talk: state.presenter.is_some(),
+            talk: state.is_presenting(),
             unsaved: state.has_unsaved_run(),
             says: draw::aloud(state),
             buttons: are_new.then(|| {
@@ -339,9 +336,8 @@ fn code(name: &str) -> Option<Code> {
 /// Tab turns the page of an explanation, completes a name in the search, and selects a pane. Esc
 /// leaves each of these, so the keyboard is never trapped in the lab.
 fn needs_tab(state: &State) -> bool {
-    if matches!(state.overlay, Some(Overlay::Why | Overlay::Palette(_))) {
+    if state.stack.top_is::<Explanation>() || state.stack.top_is::<Palette>() {
         return true;
     }
-    state.open_screen == OpenScreen::Lab
-        && state.lab.as_ref().is_some_and(|lab| lab.panes.are_shown)
+    !state.stack.is_home() && state.lab().is_some_and(|lab| lab.panes.are_shown)
 }

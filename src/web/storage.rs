@@ -7,8 +7,8 @@ use faultlab_course::lessons::{LessonProgress, Progress};
 use faultlab_lab::Session;
 use faultlab_lab::replay::Replay;
 
-use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::{
+use crate::tui::screen::builtin_content;
+use crate::tui::screen::startup_options::{
     EntryKind, HomeEntry, Shared, StartScreen, StartupOptions, UserLessonFile,
 };
 

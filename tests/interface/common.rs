@@ -48,9 +48,7 @@ pub fn open_former(name: &str) -> State {
 
 /// Opens a user's own lesson file, or else the built-in lesson with this name.
 pub fn open_lesson(name: &str, file: Option<std::path::PathBuf>) -> State {
-    use faultlab::testing::screen_context::startup_options::{
-        StartScreen, StartupOptions, UserLessonFile,
-    };
+    use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions, UserLessonFile};
     let read_user_lessons = |files: &[std::path::PathBuf]| {
         let read = |file: &std::path::PathBuf| UserLessonFile {
             name: file.display().to_string(),

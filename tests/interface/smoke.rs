@@ -133,7 +133,7 @@ fn every_protocol_runs_and_shows_a_crash_in_each_view() {
         let name = scenario.title.clone();
         let mut state = State::new(StartScreen::lab(scenario, 1, &name), StartupOptions::default());
         let advance = |state: &mut State, micros| {
-            let lab = state.lab.as_mut().expect("it is open");
+            let lab = state.lab_mut().expect("it is open");
             lab.simulate_to(Instant(micros), u64::MAX);
             lab.refresh();
             lab.run

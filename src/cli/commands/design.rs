@@ -16,7 +16,7 @@ use itertools::Itertools;
 use crate::cli::launch_tui::{self, DisplayOptions};
 use crate::cli::output::text_layout::{definitions, paragraph};
 use crate::cli::{Result, exit_code, print};
-use crate::tui::app::controllers;
+use crate::tui::app::open;
 use crate::tui::design::text::{self, Report, Verdict};
 
 /// The arguments of `design`.
@@ -57,7 +57,7 @@ pub(crate) fn run(
     }
 
     launch_tui::open_with(lesson_paths, display, "--list and --set", &|state| {
-        controllers::design::open(state, brief);
+        open::design::open(state, brief);
     })
 }
 

@@ -5,8 +5,8 @@ use faultlab_lab::{RunCommand, Session};
 use faultlab_sim::script::Sentence;
 
 use crate::cli::{CliError, Result, launch_tui};
-use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::screen::builtin_content;
+use crate::tui::screen::startup_options::StartScreen;
 
 /// The arguments of `lab`.
 #[derive(Debug, clap::Args)]

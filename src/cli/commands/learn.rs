@@ -12,7 +12,7 @@ use crate::cli::files::{self, FileError, is_hidden};
 use crate::cli::resolve_run_argument::{is_file, require_kind};
 use crate::cli::{CliError, Result, launch_tui};
 use crate::tui::home::user_lessons::in_a_line;
-use crate::tui::screen_context::startup_options::{StartScreen, UserLessonFile};
+use crate::tui::screen::startup_options::{StartScreen, UserLessonFile};
 
 /// File extension of lessons.
 const EXTENSION: &str = ".ron";

@@ -20,7 +20,7 @@ use faultlab_sim::Instant;
 use super::present::{self, NamedTalk};
 use crate::cli::resolve_run_argument::{self, Position, Resolved, without_what_ifs};
 use crate::cli::{Result, configured_web_url, print};
-use crate::tui::screen_context::builtin_content::{self, HOMEWORK_LINK, TALK_LINK};
+use crate::tui::screen::builtin_content::{self, HOMEWORK_LINK, TALK_LINK};
 
 /// The arguments of `link`.
 #[derive(Debug, clap::Args)]

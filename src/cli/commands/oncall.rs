@@ -22,7 +22,7 @@ use crate::cli::launch_tui::{self, DisplayOptions};
 use crate::cli::output::oncall_json;
 use crate::cli::output::text_layout::{definitions, paragraph};
 use crate::cli::{Result, print, print_json_line};
-use crate::tui::app::controllers::on_call;
+use crate::tui::app::open::on_call;
 use crate::tui::oncall::text::{self, Report};
 
 /// The arguments of `oncall`.

@@ -32,8 +32,7 @@ use crate::cli::{
     print_error, talk_state,
 };
 use crate::tui::app::talk_rehearsal::{self, RehearsedScreen};
-use crate::tui::screen_context::startup_options::StartScreen;
-use crate::tui::talk::presenter::Presenter;
+use crate::tui::screen::startup_options::{StartScreen, TalkStart};
 
 /// An interrupted talk is resumed if it is reopened within this many seconds of its last slide.
 /// After that, it is assumed to be a new lecture.
@@ -89,12 +88,12 @@ fn start(wanted: &str) -> Result<StartScreen> {
     // Discard any command left over from an earlier talk.
     let _ = talk_state::take_command();
 
-    let mut presenter = Presenter::new(name, talk);
+    let mut start = TalkStart::new(name, talk);
     match talk_state::load() {
-        Some(saved) if can_resume(&saved, &presenter.name) => presenter.resume(&saved),
+        Some(saved) if can_resume(&saved, &start.name) => start.resume(&saved),
         _ => talk_state::clear(),
     }
-    Ok(StartScreen::Talk(Box::new(presenter)))
+    Ok(StartScreen::Talk(Box::new(start)))
 }
 
 fn can_resume(saved: &SavedTalk, name: &str) -> bool {

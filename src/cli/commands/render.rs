@@ -22,8 +22,8 @@ use faultlab_sim::Instant;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::present::{self, NamedTalk};
-use super::run;
+use super::present::NamedTalk;
+use super::{present, run};
 use crate::cli::protect_files::{Output, require_distinct};
 use crate::cli::resolve_run_argument::{
     self, Position, Resolved, apply_settings, without_what_ifs,
@@ -34,12 +34,12 @@ use crate::tui::app::recording::{Camera, Sink, trimmed};
 use crate::tui::export::animation::Animation;
 use crate::tui::export::asciicast::Asciicast;
 use crate::tui::export::svg::{ExportPalette, svg};
+use crate::tui::incident::IncidentPlayer;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::build_control_hints;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::{self, Controls, Picture};
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
-use crate::tui::talk::presenter::Presenter;
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions, TalkStart};
 use crate::tui::views::pane_layout::{HEIGHT_MIN, WIDTH_MIN};
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::Theme;
@@ -311,7 +311,7 @@ fn record_talk(args: &Args, sink: Sink<'_>) -> Result<()> {
     let last_step = to.slide;
     idle_lines::warn_of_talk(&args.what, &talk, last_step);
 
-    let mut state = args.open(StartScreen::Talk(Box::new(Presenter::new(name, talk))));
+    let mut state = args.open(StartScreen::Talk(Box::new(TalkStart::new(name, talk))));
     args.camera().record_talk(&mut state, (from, to), sink);
     Ok(())
 }
@@ -417,10 +417,12 @@ fn open_lab(args: &Args, session: Session, incident: Option<&'static Incident>) 
         Some(incident) => StartScreen::Incident { incident, run: Box::new(run) },
         None => run,
     });
-    if let Some(lab) = &mut state.lab {
-        lab.tell_briefly(args.brief);
+    if let Some(lab) = state.lab_mut() {
         lab.panes.are_shown = args.panes;
         lab.picture = args.picture();
+    }
+    if let Some(player) = state.stack.get_mut::<IncidentPlayer>() {
+        player.is_brief = args.brief;
     }
     state
 }

@@ -1,7 +1,7 @@
 //! `faultlab replay`: opens a saved run or a historical incident.
 
 use crate::cli::{CliError, Result, launch_tui, suggest_command};
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::screen::startup_options::StartScreen;
 
 /// The arguments of `replay`.
 #[derive(Debug, clap::Args)]

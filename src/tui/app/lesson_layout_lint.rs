@@ -13,12 +13,12 @@ use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::tui::app::state::State;
 use crate::tui::course;
-use crate::tui::exercise::screen::{self, Fit};
+use crate::tui::exercise::ExerciseScreen;
+use crate::tui::exercise::drawing::{self, Fit};
 use crate::tui::lab::Lab;
-use crate::tui::lab::exercise_controller::ExerciseController;
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::State;
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 use crate::tui::views::view_inputs::Drawn;
 
 const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
@@ -55,19 +55,17 @@ fn check_exercise(state: &mut State, name: &str, lesson: &Exercise) -> Vec<Probl
 
 /// Makes the tutor's current page the open screen, with `session` as its run.
 fn open_page(state: &mut State, name: &str, tutor: &Tutor, session: &Session) {
-    let mut lab = Lab::new(session.clone(), name.to_owned());
-    lab.exercise = Some(Box::new(ExerciseController::new(name.to_owned(), tutor.clone())));
-    lab.reset_view();
-    state.open_run(lab);
+    let lab = Lab::new(session.clone(), name.to_owned());
+    state.open_run(ExerciseScreen::new(name.to_owned(), tutor.clone()).into_screens(lab));
 }
 
 /// Draws the open page at one size, and returns its first problem.
 fn check_page(state: &State, tutor: &Tutor, (width, height): (u16, u16)) -> Option<Problem> {
-    let lab = state.lab.as_deref()?;
-    let exercise = lab.exercise.as_deref()?;
+    let lab = state.lab()?;
+    let exercise = state.stack.get::<ExerciseScreen>()?;
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
     let Fit { hidden_rows, figure } =
-        screen::draw(&state.context(), lab, exercise, buf.area, &mut buf, &mut Drawn::default());
+        drawing::draw(&state.context(), lab, exercise, buf.area, &mut buf, &mut Drawn::default());
 
     let path = [Field("steps"), Item(tutor.step_index())];
     let size = format!("at {width}x{height}");

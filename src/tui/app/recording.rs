@@ -14,19 +14,20 @@ use faultlab_sim::{Instant, Span};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::controllers::navigate_talk;
-use super::small_window::Notice;
-use super::state::State;
 use super::{draw, talk_rehearsal};
+use crate::tui::app;
+use crate::tui::incident::{self, IncidentPlayer};
 use crate::tui::input::command::TalkAction;
 use crate::tui::lab::Lab;
+use crate::tui::lab::drawing::with_run_view;
 use crate::tui::overview::side_by_side;
-use crate::tui::screen_context::with_run_view;
+use crate::tui::screen::State;
+use crate::tui::screen::small_window::Notice;
 use crate::tui::talk::presenter::Presenter;
+use crate::tui::talk::{navigate, slide};
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::{app, incident, slide};
 
 /// How long a frame is shown, in microseconds.
 const FRAME_US: u64 = 100_000;
@@ -69,9 +70,9 @@ fn draw_picture(state: &State, buf: &mut Buffer) {
         _ = slide::draw_picture(&context, presenter, slide, is_at_top, &mut canvas);
         return;
     }
-    let Some(lab) = state.lab.as_deref() else { return };
-    if incident::is_shown(lab) {
-        incident::draw_system_diagram(lab, &state.theme, buf);
+    let Some(lab) = state.lab() else { return };
+    if let Some(player) = incident::shown(&context) {
+        incident::draw_system_diagram(player, lab, &state.theme, buf);
         return;
     }
     with_run_view(&context, lab, |run, options| {
@@ -118,8 +119,8 @@ impl Camera {
         (from, to): (Instant, Instant),
         sink: Sink<'_>,
     ) {
-        let Some(lab) = state.lab.as_deref_mut() else { return };
-        let is_story = incident::is_shown(lab);
+        let is_story = incident::shown(&state.context()).is_some();
+        let Some(lab) = state.lab_mut() else { return };
         let frame_us = if is_story { FRAME_US } else { self.set_pace(lab, from, to) };
         lab.run.running = from < to;
         lab.limits.attribution_events = EXPORT_EVENTS_MAX;
@@ -130,7 +131,7 @@ impl Camera {
             sink(&frame, frame_us);
             // At full speed, a tick simulates until it runs out of wall-clock time. That never
             // happens here, so limit the tick to one stride.
-            if let Some(lab) = &mut state.lab {
+            if let Some(lab) = state.lab_mut() {
                 lab.limits.horizon = Some(to.min(lab.session().clock() + stride));
             }
             app::tick(state, frame_us, &mut || false);
@@ -140,9 +141,9 @@ impl Camera {
             }
         }
 
-        let is_stopped = state.lab.as_ref().is_some_and(|lab| !lab.run.running);
+        let is_stopped = state.lab().is_some_and(|lab| !lab.run.running);
         // A still picture has had no tick, so the reruns that mark the causes have not begun.
-        if state.lab.as_ref().is_some_and(|lab| lab.attribution.is_busy()) {
+        if state.lab().is_some_and(|lab| lab.attribution.is_busy()) {
             app::tick(state, 0, &mut || false);
         }
 
@@ -179,25 +180,25 @@ impl Camera {
         (from, to): (TalkPosition, TalkPosition),
         sink: Sink<'_>,
     ) {
-        let Some(presenter) = state.presenter.as_deref() else { return };
+        let Some(presenter) = state.presenter() else { return };
         let talk = presenter.talk.clone();
 
         // Start one stop early, to record the motion that leads to the first.
         let is_still = from == to;
         let start = if is_still { from } else { talk.before(from).unwrap_or(from) };
-        navigate_talk::jump_to(state, start);
+        navigate::jump_to(state, start);
 
         // For each stop, record the motion that leads to it, and then hold its final picture.
         // No motion leads to the title slide.
         for stop in talk.stops().filter(|stop| (from..=to).contains(stop)) {
             if !is_still && stop != TalkPosition::TITLE {
-                navigate_talk::perform(state, TalkAction::Next);
+                navigate::perform(state, TalkAction::Next);
             }
-            while navigate_talk::is_playing_to_stop(state) && state.is_busy() {
+            while navigate::is_playing_to_stop(&state.stack) && state.is_busy() {
                 sink(&self.frame(state), FRAME_US);
                 app::tick(state, FRAME_US, &mut || false);
             }
-            navigate_talk::jump_to(state, stop);
+            navigate::jump_to(state, stop);
             sink(&self.frame(state), pause_us(&talk, stop));
         }
     }
@@ -205,9 +206,9 @@ impl Camera {
 
 /// Returns whether the open run has stopped, or has been played up to `end`.
 fn has_ended(state: &State, end: Instant, is_story: bool) -> bool {
-    let Some(lab) = state.lab.as_deref() else { return true };
-    let has_reached_end = if is_story {
-        lab.shown_sample() as u64 * PERIOD.0 > end.0
+    let Some(lab) = state.lab() else { return true };
+    let has_reached_end = if is_story && let Some(player) = state.stack.get::<IncidentPlayer>() {
+        player.shown_sample(lab) as u64 * PERIOD.0 > end.0
     } else {
         lab.session().clock() >= end
     };
@@ -236,17 +237,17 @@ pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
     let mut state = talk_rehearsal::open(talk);
     let mut size = HANDOUT_SIZE;
 
-    let shows_cast = state.presenter.as_deref().is_some_and(Presenter::shows_cast);
+    let shows_cast = state.presenter().is_some_and(Presenter::shows_cast);
     if shows_cast {
         if let Some(first_question) = talk.stops().find(|stop| stop.is_slide_start()) {
-            navigate_talk::jump_to(&mut state, first_question);
+            navigate::jump_to(&mut state, first_question);
         } else {
             size = WHOLE_RUN_HANDOUT_SIZE;
             if let Some(last_stop) = talk.stops().next_back() {
-                navigate_talk::jump_to(&mut state, last_stop);
+                navigate::jump_to(&mut state, last_stop);
             }
         }
-        if let Some(presenter) = state.presenter.as_deref_mut()
+        if let Some(presenter) = state.presenter_mut()
             && let Some(slide) = &mut presenter.cast
         {
             remove_emphasis(slide);

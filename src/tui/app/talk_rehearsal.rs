@@ -23,20 +23,22 @@ use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::state::State;
-use super::{controllers, draw};
+use super::draw;
+use crate::tui::app;
 use crate::tui::course::figure::FigureReport;
 use crate::tui::export::svg::glyphs;
+use crate::tui::incident::{self, IncidentPlayer};
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
 use crate::tui::overview::headline::Headline;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::talk_slides::caption::{self, Card};
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::State;
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions, TalkStart};
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::talk::variant_runs::VariantRuns;
+use crate::tui::talk::{navigate, slide, votes};
 use crate::tui::views::view_inputs::{Drawn, RunView};
-use crate::tui::{app, incident, slide};
 
 /// The screen size that a talk must fit, as (columns, rows). It is legible from the back of a
 /// lecture hall.
@@ -90,9 +92,16 @@ fn blank_screen() -> Buffer {
     Buffer::empty(Rect::new(0, 0, width, height))
 }
 
-/// Returns the status headline shown for a run, such as `NO LEADER`.
-pub fn verdict(lab: &Lab) -> String {
-    incident::headline(lab).unwrap_or_else(|| overview_headline(lab))
+/// Returns the status headline shown for the open run, such as `NO LEADER`.
+pub fn verdict(state: &State) -> String {
+    state.lab().map_or_default(|lab| headline_of(lab, state.stack.get()))
+}
+
+fn headline_of(lab: &Lab, player: Option<&IncidentPlayer>) -> String {
+    let player = player.filter(|player| player.can_show(lab));
+    player
+        .and_then(|player| incident::headline(player, lab))
+        .unwrap_or_else(|| overview_headline(lab))
 }
 
 fn overview_headline(lab: &Lab) -> String {
@@ -102,7 +111,7 @@ fn overview_headline(lab: &Lab) -> String {
         snapshot: &lab.run.snapshot,
         active_findings: &active,
         faults: &lab.run.faults,
-        chains: &lab.explanations,
+        chains: &lab.causes.chains,
     };
     Headline::read(&RunSummary::read(&run)).status
 }
@@ -121,7 +130,9 @@ fn check_variant_headlines(talk: &Talk) -> Vec<RehearsalProblem> {
         let plays = false;
         let runs = VariantRuns::default().at(talk, TalkPosition::slide_end(index), plays);
         for (variant, (name, session)) in slide.figure.variants().iter().zip(runs) {
-            let headline = verdict(&Lab::new(session, String::new()));
+            let mut lab = Lab::new(session, String::new());
+            let player = IncidentPlayer::over(&mut lab, None);
+            let headline = headline_of(&lab, player.as_ref());
             let expected = &variant.headline;
             if !expected.is_empty() && !headline_matches(&headline, expected) {
                 problems.push(RehearsalProblem::Error(format!(
@@ -147,7 +158,7 @@ pub enum KeyTiming {
 /// Opens a talk at its title slide.
 pub(super) fn open(talk: &Talk) -> State {
     let options = StartupOptions { theme: THEME.to_owned(), ..StartupOptions::default() };
-    let start = StartScreen::Talk(Box::new(Presenter::new("rehearsal".to_owned(), talk.clone())));
+    let start = StartScreen::Talk(Box::new(TalkStart::new("rehearsal".to_owned(), talk.clone())));
     State::new(start, options)
 }
 
@@ -187,8 +198,8 @@ fn visit_stops(talk: &Talk, pace: KeyTiming, visit: &mut dyn FnMut(&mut State, T
 /// Plays until the talk's next scripted pause. Playback stops earlier if an incident's replay ends
 /// first. The next Page Down then skips to the pause.
 fn play_to_stop(state: &mut State, frame_us: u64) {
-    while controllers::navigate_talk::is_playing_to_stop(state)
-        && state.lab.as_ref().is_some_and(|lab| lab.run.running)
+    while navigate::is_playing_to_stop(&state.stack)
+        && state.lab().is_some_and(|lab| lab.run.running)
     {
         app::tick(state, frame_us, &mut || false);
     }
@@ -196,11 +207,11 @@ fn play_to_stop(state: &mut State, frame_us: u64) {
 
 /// Returns whether the talk is paused at `stop` with nothing covering the screen.
 fn is_paused_at(state: &State, stop: TalkPosition) -> bool {
-    let (Some(presenter), Some(lab)) = (state.presenter.as_deref(), &state.lab) else {
+    let (Some(presenter), Some(lab)) = (state.presenter(), state.lab()) else {
         return false;
     };
     let is_moving = lab.run.running || presenter.is_animating();
-    let is_covered = presenter.is_blank || state.overlay.is_some();
+    let is_covered = presenter.is_blank || state.stack.has_overlay();
     presenter.stop == stop && !is_moving && !is_covered && presenter.is_on_script(lab)
 }
 
@@ -213,7 +224,7 @@ pub fn capture(state: &State, stop: TalkPosition) -> RehearsedScreen {
     let mut screen = blank_screen();
     draw::draw(state, screen.area, &mut screen);
     let verdict = shown_headline(state, stop);
-    let card = match (state.presenter.as_deref(), &state.lab) {
+    let card = match (state.presenter(), state.lab()) {
         (Some(presenter), Some(lab)) => presenter.card(lab),
         _ => None,
     };
@@ -222,16 +233,16 @@ pub fn capture(state: &State, stop: TalkPosition) -> RehearsedScreen {
 
 /// Returns the slide's headline, or the run's headline if there is no slide.
 fn shown_headline(state: &State, stop: TalkPosition) -> String {
-    let presenter = state.presenter.as_deref();
+    let presenter = state.presenter();
     let expected = presenter.map_or("", |presenter| &presenter.talk.slides[stop.slide].headline);
     if let Some(slide) = presenter.and_then(|presenter| presenter.cast.as_ref()) {
         return slide.headline.clone();
     }
-    let Some(lab) = &state.lab else { return String::new() };
+    let Some(lab) = state.lab() else { return String::new() };
 
     // A run of an incident has two status headlines: the incident's own and the generic one, such
     // as `NO LEADER`. The talk may expect either, so use whichever matches.
-    let headline = verdict(lab);
+    let headline = verdict(state);
     let generic = overview_headline(lab);
     if !headline_matches(&headline, expected) && headline_matches(&generic, expected) {
         generic
@@ -242,7 +253,7 @@ fn shown_headline(state: &State, stop: TalkPosition) -> String {
 
 /// Presses random keys, to simulate audience questions. `salt` is the seed.
 pub fn press_random_keys(state: &mut State, salt: u64) {
-    let saved_talk = state.presenter.as_deref().map(TalkSnapshot::of);
+    let saved_talk = state.presenter().map(TalkSnapshot::of);
     let saved_options = state.options.clone();
     let saved_theme = state.theme.clone();
 
@@ -255,8 +266,8 @@ pub fn press_random_keys(state: &mut State, salt: u64) {
 
     // The random keys may have opened the vote prompt or entered audience votes, and votes persist
     // for the rest of the talk. Close the prompt and restore the earlier votes.
-    if controllers::talk_votes::is_vote_prompt_open(state) {
-        state.overlay = None;
+    if votes::is_vote_prompt_open(&state.stack) {
+        state.stack.close_overlays();
     }
     // Choosing a theme, ending the talk and starting another are meant to last, so undo them too.
     state.options = saved_options;
@@ -296,14 +307,12 @@ impl TalkSnapshot {
 
     /// Reopens the talk if it has been closed, restores its votes and unblanks the screen.
     fn restore(self, state: &mut State) {
-        let is_open =
-            state.presenter.as_deref().is_some_and(|presenter| presenter.name == self.name);
+        let is_open = state.presenter().is_some_and(|presenter| presenter.name == self.name);
         if !is_open {
-            let mut presenter = Presenter::new(self.name, self.talk);
-            presenter.stop = self.stop;
-            state.open(StartScreen::Talk(Box::new(presenter)));
+            let start = TalkStart { stop: self.stop, ..TalkStart::new(self.name, self.talk) };
+            state.open(StartScreen::Talk(Box::new(start)));
         }
-        if let Some(presenter) = state.presenter.as_deref_mut() {
+        if let Some(presenter) = state.presenter_mut() {
             presenter.votes = self.votes;
             presenter.is_blank = false;
         }
@@ -442,7 +451,7 @@ fn check(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<RehearsalProblem> {
 fn check_casts(state: &mut State, talk: &Talk) -> Vec<RehearsalProblem> {
     let mut problems = Vec::new();
     for stop in talk.stops() {
-        controllers::navigate_talk::jump_to(state, stop);
+        navigate::jump_to(state, stop);
         for problem in check_slide(state, stop).unwrap_or_default() {
             problems.push(problem.at(&talk.slides[stop.slide].name));
         }

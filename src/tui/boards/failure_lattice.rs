@@ -14,9 +14,12 @@ use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::Board;
 use crate::tui::background::Background;
 use crate::tui::input::command::Arrow;
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::screen::startup_options::StartScreen;
+use crate::tui::screen::{Context, Request};
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{Prose, split_top};
 use crate::tui::widgets::styled_row::clip;
@@ -61,8 +64,6 @@ pub struct Lattice {
     selected: usize,
     /// Why a check could not be run. No further claim is checked after that.
     error: Option<String>,
-    /// The tab to which Esc returns.
-    pub(in crate::tui) opener: Option<super::Board>,
 }
 
 impl Lattice {
@@ -84,13 +85,6 @@ impl Lattice {
         }
     }
 
-    pub(super) fn move_selection(&mut self, direction: Arrow) {
-        self.selected = match direction {
-            Arrow::Up | Arrow::Left => self.selected.saturating_sub(1),
-            Arrow::Down | Arrow::Right => (self.selected + 1).min(ARROWS.len() - 1),
-        };
-    }
-
     /// Returns the run that demonstrates the selected claim about two failure classes, or `None` if
     /// the claim is not checked yet.
     pub(super) fn selected_run(&self) -> Option<Result<StartScreen, String>> {
@@ -106,7 +100,7 @@ impl Lattice {
 
     /// Draws the lattice diagram and the list of claims that one failure class can simulate
     /// another. Below them, draws how many nodes consensus needs in each timing model.
-    pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    fn draw_page(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let progress = format!("{} of {} claims checked", self.claim_results.len(), ARROWS.len());
         let area = super::draw_title(theme, "Which class can simulate which", &progress, area, buf);
         let top_margin = u16::from(area.height > TOP_MARGIN_ABOVE_HEIGHT);
@@ -184,5 +178,24 @@ fn draw_bounds(theme: &Theme, area: Rect, buf: &mut Buffer) {
         let line =
             format!("{:<26} {synchronous:<12} {asynchronous:<13} {}", bound.title(), bound.partial);
         put(buf, area, row, &line, theme.style(StyleRole::Text));
+    }
+}
+
+impl Board for Lattice {
+    fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer, _: &mut Drawn) {
+        self.draw_page(context.theme, area, buf);
+    }
+
+    fn move_selection(&mut self, direction: Arrow) {
+        self.selected = match direction {
+            Arrow::Up | Arrow::Left => self.selected.saturating_sub(1),
+            Arrow::Down | Arrow::Right => (self.selected + 1).min(ARROWS.len() - 1),
+        };
+    }
+
+    fn open(&self) -> Request {
+        let run =
+            self.selected_run().unwrap_or_else(|| Err("This run has not finished yet.".to_owned()));
+        run.map_or_else(Request::Notify, Request::Open)
     }
 }

@@ -17,10 +17,13 @@ use itertools::Itertools;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::Board;
 use super::scrolling_table::{COLUMN_WIDTH_MIN, Grid, GridCell, GridRow};
 use super::tolerance_cells::display_name;
 use crate::tui::input::command::Arrow;
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::screen::startup_options::StartScreen;
+use crate::tui::screen::{Context, Request};
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -39,8 +42,6 @@ pub struct Remedies {
     selected_row: usize,
     /// The column's position on screen. `table_order` maps it to an index in `FAULTS`.
     selected_column: usize,
-    /// The tab to which Esc returns.
-    pub(in crate::tui) opener: Option<super::Board>,
 }
 
 /// How the table shows a mechanism's effect on one failure class.
@@ -68,29 +69,12 @@ impl Remedies {
             mechanism_rows,
             selected_row: 0,
             selected_column: 0,
-            opener: None,
         }
     }
 
     /// Returns whether this table is for `protocol`.
     pub(crate) fn is_of(&self, protocol: &str) -> bool {
         self.protocol == protocol
-    }
-
-    /// Returns whether any runs are unfinished, which stored runs never are.
-    pub(crate) fn is_busy(&self) -> bool {
-        self.finished_runs.iter().any(|run| !run.is_over())
-    }
-
-    pub(super) fn move_selection(&mut self, direction: Arrow) {
-        let last_row = self.mechanism_rows.len().saturating_sub(1);
-        let last_column = FAULTS.len() - 1;
-        match direction {
-            Arrow::Up => self.selected_row = self.selected_row.saturating_sub(1),
-            Arrow::Down => self.selected_row = (self.selected_row + 1).min(last_row),
-            Arrow::Left => self.selected_column = self.selected_column.saturating_sub(1),
-            Arrow::Right => self.selected_column = (self.selected_column + 1).min(last_column),
-        }
     }
 
     /// Returns the index in `FAULTS` of the selected column's failure class.
@@ -109,7 +93,7 @@ impl Remedies {
     }
 
     /// Draws the table and the details of the selected cell.
-    pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    fn draw_page(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let title = format!("Effect of each mechanism: {}", display_name(self.protocol));
         let note = if self.experiment.is_ok() {
             format!("{} seeds each", stored::SEEDS.count)
@@ -241,4 +225,26 @@ fn describe_metric_change(difference: &Difference, pairs: usize) -> String {
     let without = english::thousands(without);
     let with = english::thousands(with);
     format!("{}: {without} without it, {with} with it{trend}", metric.title())
+}
+
+impl Board for Remedies {
+    fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer, _: &mut Drawn) {
+        self.draw_page(context.theme, area, buf);
+    }
+
+    fn move_selection(&mut self, direction: Arrow) {
+        let last_row = self.mechanism_rows.len().saturating_sub(1);
+        let last_column = FAULTS.len() - 1;
+        match direction {
+            Arrow::Up => self.selected_row = self.selected_row.saturating_sub(1),
+            Arrow::Down => self.selected_row = (self.selected_row + 1).min(last_row),
+            Arrow::Left => self.selected_column = self.selected_column.saturating_sub(1),
+            Arrow::Right => self.selected_column = (self.selected_column + 1).min(last_column),
+        }
+    }
+
+    fn open(&self) -> Request {
+        self.selected_run()
+            .map_or_else(|| Request::Notify("This cell has no run.".to_owned()), Request::Open)
+    }
 }

@@ -1,228 +1,285 @@
-//! Boards: full-screen pages that present results from simulation runs.
+//! The reference screen, whose tabs present results from simulation runs: the failure classes, the
+//! tolerance table, the table of mechanism effects (`Remedies`) and the lattice.
 //!
-//! One board lists the *switches*, the mechanisms that can be turned on or off in the open run. The
-//! other four are the tabs of the taxonomy screen: the failure classes, the tolerance table, the
-//! table of mechanism effects (`Remedies`) and the lattice. The tables read stored results, and the
-//! lattice checks its claims while it is visible. Every outcome shown comes from an actual run.
-//!
-//! The application passes each command to `Board::handle`, and carries out the `BoardRequest` that
-//! it returns. Between frames it calls `compute_results`. An `Offer` describes a command that is
-//! available now, for the footer and the help.
+//! The tables read stored results, and the lattice checks its claims while it is visible. Every
+//! outcome shown comes from an actual run.
 
 mod failure_lattice;
 pub(crate) mod lesson_figures;
 mod mechanism_effects_table;
-mod mechanism_switches;
 mod scrolling_table;
 pub(crate) mod taxonomy;
 mod tolerance_cells;
 mod tolerance_table;
 
-pub(crate) use failure_lattice::Lattice;
-pub(crate) use mechanism_effects_table::Remedies;
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
-pub(crate) use taxonomy::Taxonomy;
-pub(crate) use tolerance_table::Table;
+use ratatui::layout::{Position, Rect};
 
-use super::input::command::{ARROWS, Command, Scope};
-use super::screen_context::screen::{Commands, Offer};
-use super::screen_context::startup_options::StartScreen;
-use super::widgets::paragraphs::split_top;
-use super::widgets::styled_row::Row;
-use super::widgets::theme::{StyleRole, Theme};
-use crate::tui::input::command::Arrow;
-use crate::tui::screen_context::Context;
+use self::failure_lattice::Lattice;
+use self::mechanism_effects_table::Remedies;
+use self::taxonomy::Taxonomy;
+use self::tolerance_table::Table;
+use crate::tui::input::Key;
+use crate::tui::input::command::{ARROWS, Arrow, Command, Scope};
+use crate::tui::screen::small_window::FOOTER_HEIGHT_MIN;
+use crate::tui::screen::status_rows::StatusRows;
+use crate::tui::screen::{Activity, Context, Host, Offer, Request, Screen, State, Wheel};
 use crate::tui::views::view_inputs::Drawn;
+use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::styled_row::Row;
+use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// Message shown when the user presses Enter on a result that is still being simulated.
-const NOT_FINISHED_MESSAGE: &str = "This run has not finished yet.";
-
-/// Minimum height at which a page shows the row of tabs.
+/// Minimum height at which the row of tabs is shown.
 const TABS_MIN_HEIGHT: u16 = 22;
 
-/// A full-screen page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Tab {
+    Taxonomy,
+    Table,
+    Remedies,
+    Lattice,
+}
+
+/// The tabs in their order, each with the command that opens it and its name.
+const TABS: [(Tab, Command, &str); 4] = [
+    (Tab::Taxonomy, Command::Taxonomy, "failure classes"),
+    (Tab::Table, Command::Table, "tolerance"),
+    (Tab::Remedies, Command::Remedies, "mechanism effects"),
+    (Tab::Lattice, Command::Lattice, "lattice"),
+];
+
 #[derive(Debug)]
-pub enum Board {
-    /// The list of the run's fault-tolerance mechanisms that can be toggled, with the index of the
-    /// selected one.
-    Switches(usize),
-    /// The table of which protocols tolerate which failure classes.
-    Table(Box<Table>),
-    /// The diagram of which failure classes can simulate which others.
-    Lattice(Box<Lattice>),
-    /// The table of each fault-tolerance mechanism's effect on each failure class.
-    Remedies(Box<Remedies>),
-    /// The taxonomy of failure classes.
-    Taxonomy(Taxonomy),
+pub(crate) struct Reference {
+    tab: Tab,
+    /// Set once the user has been on the taxonomy. Esc then leads there from the other tabs.
+    taxonomy: Option<Taxonomy>,
+    table: Table,
+    remedies: Option<Remedies>,
+    lattice: Option<Lattice>,
 }
 
-impl Board {
-    /// Returns whether results are still being computed.
-    pub(crate) fn is_busy(&self) -> bool {
-        match self {
-            Board::Switches(_) | Board::Table(_) | Board::Taxonomy(_) => false,
-            Board::Lattice(lattice) => lattice.is_busy(),
-            Board::Remedies(remedies) => remedies.is_busy(),
+/// Opens a tab, with any selection and results that it had before.
+pub(crate) fn open(state: &mut State, tab: Tab) {
+    let is_open = state.stack.get::<Reference>().is_some();
+    state.stack.close_overlays();
+    let mut screen = state.stack.reopen().unwrap_or_else(|| {
+        Box::new(Reference {
+            tab,
+            taxonomy: None,
+            table: Table::default(),
+            remedies: None,
+            lattice: None,
+        })
+    });
+    screen.tab = tab;
+    screen.taxonomy.take_if(|_| !is_open);
+
+    match tab {
+        Tab::Taxonomy => _ = screen.taxonomy.get_or_insert_with(|| Taxonomy::new(state.lab())),
+        Tab::Table => screen.table.take_selection_from(screen.taxonomy.as_ref()),
+        Tab::Remedies => {
+            let protocol =
+                state.lab().map_or("raft", |lab| lab.session().scenario().protocol.entry().name);
+            screen.remedies.take_if(|remedies| !remedies.is_of(protocol));
+            screen.remedies.get_or_insert_with(|| Remedies::new(protocol));
+        }
+        Tab::Lattice => _ = screen.lattice.get_or_insert_default(),
+    }
+    state.stack.push(screen);
+}
+
+/// What each tab does.
+trait Board {
+    fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer, drawn: &mut Drawn);
+
+    fn move_selection(&mut self, direction: Arrow);
+
+    /// Opens what is selected.
+    fn open(&self) -> Request;
+}
+
+impl Reference {
+    fn board(&self) -> &dyn Board {
+        match (self.tab, &self.taxonomy, &self.remedies, &self.lattice) {
+            (Tab::Taxonomy, Some(taxonomy), ..) => taxonomy,
+            (Tab::Remedies, _, Some(remedies), _) => remedies,
+            (Tab::Lattice, .., Some(lattice)) => lattice,
+            _ => &self.table,
         }
     }
 
-    /// Returns the footer label for Enter.
-    pub(crate) const fn enter(&self) -> &'static str {
-        match self {
-            Board::Switches(_) => "toggle",
-            Board::Table(_) | Board::Lattice(_) | Board::Remedies(_) => "open the run",
-            Board::Taxonomy(taxonomy) => taxonomy.enter_label(),
+    fn board_mut(&mut self) -> &mut dyn Board {
+        match (self.tab, &mut self.taxonomy, &mut self.remedies, &mut self.lattice) {
+            (Tab::Taxonomy, Some(taxonomy), ..) => taxonomy,
+            (Tab::Remedies, _, Some(remedies), _) => remedies,
+            (Tab::Lattice, .., Some(lattice)) => lattice,
+            _ => &mut self.table,
         }
     }
 
-    /// Handles a command, or returns `None` if it means nothing here. `switch_count` is the number
-    /// of mechanisms in the open run.
-    pub(super) fn handle(&mut self, command: Command, switch_count: usize) -> Option<BoardRequest> {
-        // The taxonomy has commands of its own, and gives some common ones another meaning, so it
-        // goes first.
-        if let Board::Taxonomy(taxonomy) = self
-            && let Some(request) = taxonomy.handle(command)
-        {
-            return Some(request);
-        }
-        match (&mut *self, command) {
-            // Switch between the results for one fault and those for more than a protocol is
-            // designed for.
-            (Board::Table(table), Command::SwitchStrength) => table.switch_strength(),
-            (_, Command::Move(direction)) => {
-                self.move_selection(direction, switch_count);
-            }
-            (_, Command::Back) => return Some(BoardRequest::Close),
-            (_, Command::Open | Command::Run) => return Some(self.open()),
-            _ => return None,
-        }
-        Some(BoardRequest::Nothing)
+    fn open_taxonomy(&mut self) -> Option<&mut Taxonomy> {
+        self.taxonomy.as_mut().filter(|_| self.tab == Tab::Taxonomy)
     }
 
-    pub(super) fn move_selection(&mut self, direction: Arrow, switch_count: usize) {
-        match self {
-            Board::Switches(selected) => match direction {
-                Arrow::Up | Arrow::Left => *selected = selected.saturating_sub(1),
-                Arrow::Down | Arrow::Right => {
-                    *selected = (*selected + 1).min(switch_count.saturating_sub(1));
-                }
-            },
-            Board::Table(table) => table.move_selection(direction),
-            Board::Lattice(lattice) => lattice.move_selection(direction),
-            Board::Remedies(remedies) => remedies.move_selection(direction),
-            Board::Taxonomy(taxonomy) => taxonomy.move_selection(direction),
+    /// Returns to the taxonomy if the user came from there, and otherwise closes the screen.
+    fn go_back(&mut self) -> Vec<Request> {
+        if self.tab == Tab::Taxonomy || self.taxonomy.is_none() {
+            return vec![Request::Close];
         }
+        self.tab = Tab::Taxonomy;
+        Vec::new()
     }
 
-    /// Handles Enter.
-    fn open(&self) -> BoardRequest {
-        match self {
-            Board::Switches(selected) => BoardRequest::ToggleMechanism(*selected),
-            Board::Taxonomy(taxonomy) => taxonomy.open(),
-            Board::Table(table) => tolerance_cells::open(table.selected_cell()),
-            Board::Lattice(lattice) => {
-                let run = lattice.selected_run();
-                BoardRequest::OpenRun(run.unwrap_or_else(|| Err(NOT_FINISHED_MESSAGE.to_owned())))
-            }
-            Board::Remedies(remedies) => {
-                let run = remedies.selected_run();
-                BoardRequest::OpenRun(run.ok_or_else(|| "This cell has no run.".to_owned()))
-            }
+    /// Draws the tabs, each with its key, and returns the other rows.
+    fn draw_tabs(
+        &self,
+        context: &Context<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) -> Rect {
+        if area.height < TABS_MIN_HEIGHT {
+            return area;
         }
-    }
-
-    /// Computes results until all are known or the frame must be drawn.
-    pub(super) fn compute_results(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        while self.is_busy() {
-            // Only the lattice computes anything. The other boards are never busy.
-            if let Board::Lattice(lattice) = self {
-                lattice.check_next_claim();
-            }
-            if out_of_time() {
-                return;
-            }
+        let mut row = Row::new(context.theme);
+        for (tab, command, name) in TABS {
+            let is_open = tab == self.tab;
+            let style = if is_open { StyleRole::Selection } else { StyleRole::Muted };
+            row.add(style, if is_open { "[ " } else { "  " });
+            row.add_key((style, &context.keymap.key(command)), (style, name));
+            row.add(style, if is_open { " ]" } else { "  " });
         }
+        let (top, body) = split_top(area, 1);
+        context.draw_keys(&[row], top, buf, drawn);
+        body
     }
 }
 
-impl Commands for Board {
-    fn scope(&self) -> Scope {
-        if matches!(self, Board::Taxonomy(_)) { Scope::Taxonomy } else { Scope::Table }
+/// Closes the screen first, if `request` opens a run.
+fn closing_for(request: Request) -> Vec<Request> {
+    match request {
+        Request::Notify(_) => vec![request],
+        _ => vec![Request::Close, request],
+    }
+}
+
+impl Screen for Reference {
+    fn draw(
+        &self,
+        context: &Context<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) -> usize {
+        let status = StatusRows::new(context, context.screen_offers(), area);
+        let body = self.draw_tabs(context, status.above_footer(area), buf, drawn);
+        self.board().draw(context, body, buf, drawn);
+        status.draw(context, 0, area, buf, drawn);
+        0
     }
 
     fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
-        let open_help = match self {
-            Board::Switches(_) => "Turns the selected mechanism on or off.",
-            Board::Taxonomy(_) => {
-                "Injects the selected class, or opens the run of the selected cell."
+        let (open_label, open_help, own) = match (self.tab, &self.taxonomy) {
+            (Tab::Taxonomy, Some(taxonomy)) => {
+                let help = "Injects the selected class, or opens the run of the selected cell.";
+                (taxonomy.enter_label(), help, taxonomy.offers())
             }
-            _ => "Opens the run behind the selected result.",
+            (tab, _) => {
+                let strength =
+                    Offer::of(Command::SwitchStrength, self.table.other_strength().title());
+                let own = if tab == Tab::Table { vec![strength] } else { Vec::new() };
+                ("open the run", "Opens the run behind the selected result.", own)
+            }
         };
         let mut offers = vec![
-            Offer::new(&[Command::Open], self.enter(), open_help),
+            Offer::new(&[Command::Open], open_label, open_help),
             Offer::new(&[Command::Back], "leave", "Closes this page."),
         ];
-        match self {
-            Board::Taxonomy(taxonomy) => offers.extend(taxonomy.offers()),
-            Board::Table(table) => {
-                offers.push(Offer::of(Command::SwitchStrength, table.other_strength().title()));
-            }
-            _ => {}
-        }
+        offers.extend(own);
         offers.push(Offer::new(&ARROWS, "move", "Moves the selection."));
-        if !matches!(self, Board::Switches(_)) {
-            offers.push(Offer::new(&[Command::OpenLab], "lab", open_help));
-        }
+        offers.push(Offer::new(&[Command::OpenLab], "lab", open_help));
         offers
     }
-}
 
-/// Draws a board, below the row of tabs if it has one.
-pub(super) fn draw(
-    context: &Context<'_>,
-    board: &Board,
-    area: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) {
-    let area = draw_tabs(context, board, area, buf, drawn);
-    match board {
-        Board::Switches(selected) => mechanism_switches::draw(context, *selected, area, buf),
-        Board::Table(table) => table.draw(context.theme, area, buf),
-        Board::Lattice(lattice) => lattice.draw(context.theme, area, buf),
-        Board::Remedies(remedies) => remedies.draw(context.theme, area, buf),
-        Board::Taxonomy(taxonomy) => taxonomy.draw(context, area, buf, drawn),
+    fn handle(&mut self, command: Command, _: &mut Host<'_>) -> Option<Vec<Request>> {
+        // The taxonomy has commands of its own, and gives some common ones another meaning, so it
+        // goes first.
+        if let Some(requests) = self.open_taxonomy().and_then(|taxonomy| taxonomy.handle(command)) {
+            return Some(requests.into_iter().flat_map(closing_for).collect());
+        }
+        match command {
+            Command::SwitchStrength if self.tab == Tab::Table => self.table.switch_strength(),
+            Command::Move(direction) => self.board_mut().move_selection(direction),
+            Command::Back | Command::Typed(_) => return Some(self.go_back()),
+            Command::Open | Command::Run | Command::OpenLab => {
+                return Some(closing_for(self.board().open()));
+            }
+            _ => return None,
+        }
+        Some(Vec::new())
     }
-}
 
-/// Draws the tabs of the taxonomy screen, each with its key, and returns the other rows.
-fn draw_tabs(
-    context: &Context<'_>,
-    board: &Board,
-    area: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) -> Rect {
-    if area.height < TABS_MIN_HEIGHT || matches!(board, Board::Switches(_)) {
-        return area;
+    /// The tabs keep their selection, and the lattice its results.
+    fn is_kept(&self) -> bool {
+        true
     }
-    let tabs = [
-        (Command::Taxonomy, "failure classes", matches!(board, Board::Taxonomy(_))),
-        (Command::Table, "tolerance", matches!(board, Board::Table(_))),
-        (Command::Remedies, "mechanism effects", matches!(board, Board::Remedies(_))),
-        (Command::Lattice, "lattice", matches!(board, Board::Lattice(_))),
-    ];
-    let mut row = Row::new(context.theme);
-    for (action, name, is_open) in tabs {
-        let style = if is_open { StyleRole::Selection } else { StyleRole::Muted };
-        row.add(style, if is_open { "[ " } else { "  " });
-        row.add_key((style, &context.keymap.key(action)), (style, name));
-        row.add(style, if is_open { " ]" } else { "  " });
+
+    fn scope(&self) -> Scope {
+        if self.tab == Tab::Taxonomy { Scope::Taxonomy } else { Scope::Table }
     }
-    let (top, body) = split_top(area, 1);
-    context.draw_keys(&[row], top, buf, drawn);
-    body
+
+    /// The key that quits only leaves the tab, wherever the taxonomy has its focus.
+    fn command(&self, key: Key, context: &Context<'_>) -> Option<Command> {
+        let command = context.keymap.command(self.scope(), key)?;
+        Some(if command == Command::Quit { Command::Typed(key) } else { command })
+    }
+
+    fn click(&mut self, row: Option<usize>, _: Position, _: &mut Host<'_>) -> Vec<Request> {
+        if let (Some(taxonomy), Some(row)) = (self.open_taxonomy(), row) {
+            taxonomy.select(row);
+        }
+        Vec::new()
+    }
+
+    fn wheel(&mut self, wheel: Wheel, _: &mut Host<'_>) -> Vec<Request> {
+        vec![Request::Perform(wheel.arrow())]
+    }
+
+    fn activity(&self, _: &Context<'_>) -> Activity {
+        Activity::computing_if(
+            self.tab == Tab::Lattice && self.lattice.as_ref().is_some_and(Lattice::is_busy),
+        )
+    }
+
+    fn pauses_beneath(&self) -> bool {
+        true
+    }
+
+    fn tick(
+        &mut self,
+        _: u64,
+        out_of_time: &mut dyn FnMut() -> bool,
+        _: &mut Host<'_>,
+    ) -> Vec<Request> {
+        while self.tab == Tab::Lattice
+            && let Some(lattice) = &mut self.lattice
+            && lattice.is_busy()
+        {
+            lattice.check_next_claim();
+            if out_of_time() {
+                break;
+            }
+        }
+        Vec::new()
+    }
+
+    fn common_offer(&self, offer: Offer, _: &Context<'_>) -> Option<Offer> {
+        (offer.commands != [Command::Quit]).then_some(offer)
+    }
+
+    fn needs_every_row(&self, window: Rect) -> bool {
+        window.height <= FOOTER_HEIGHT_MIN
+    }
 }
 
 /// Draws a title in the first row, with a note on the right if it fits; returns the other rows.
@@ -234,28 +291,16 @@ fn draw_title(theme: &Theme, title: &str, note: &str, area: Rect, buf: &mut Buff
     body
 }
 
-/// What a full-screen page asks the application to do in response to a command.
-pub(super) enum BoardRequest {
-    Nothing,
-    Notify(&'static str),
-    Close,
-    /// Open this run, or show the error message if it could not be created.
-    OpenRun(Result<StartScreen, String>),
-    /// Toggle the mechanism with this index.
-    ToggleMechanism(usize),
-    /// Start a new cluster and inject a fault of the failure class bound to this digit key.
-    Inject(char),
-}
-
 #[cfg(test)]
 mod tests {
+    use ratatui::buffer::Cell;
+
     use super::*;
     use crate::tui::app;
-    use crate::tui::app::controllers::open_full_screen_pages::tick;
     use crate::tui::app::draw as frame;
-    use crate::tui::app::state::State;
     use crate::tui::input::Code;
-    use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+    use crate::tui::screen::State;
+    use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 
     fn drawn(state: &State) -> Buffer {
         let area = Rect::new(0, 0, 120, 36);
@@ -271,7 +316,7 @@ mod tests {
         for board in [Command::Table, Command::Lattice] {
             app::perform(&mut state, board);
             let fresh = drawn(&state);
-            tick(&mut state, &mut || true);
+            app::tick(&mut state, 0, &mut || true);
             app::input(&mut state, Code::Right);
             app::input(&mut state, Code::Down);
             let left = drawn(&state);
@@ -284,7 +329,7 @@ mod tests {
         app::perform(&mut state, Command::Table);
         let left = drawn(&state);
         app::input(&mut state, Code::Enter);
-        assert!(state.overlay.is_none(), "the run of a cell is open");
+        assert!(!state.stack.has_overlay(), "the run of a cell is open");
         app::perform(&mut state, Command::Table);
         assert_eq!(drawn(&state), left);
     }
@@ -295,7 +340,9 @@ mod tests {
         state.open_first_run();
         for (board, does) in [(Command::Switches, "toggle"), (Command::Table, "open the run")] {
             app::perform(&mut state, board);
-            assert!(frame::footer(&state).contains(&("Enter".to_owned(), does)));
+            let last_row: String =
+                drawn(&state).content.iter().skip(120 * 35).map(Cell::symbol).collect();
+            assert!(last_row.contains(&format!("Enter {does}")), "{last_row}");
             app::input(&mut state, Code::Esc);
         }
     }

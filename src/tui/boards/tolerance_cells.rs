@@ -13,9 +13,9 @@ use faultlab_protocols::faults::Class;
 use faultlab_sim::Instant;
 use itertools::Itertools;
 
-use super::BoardRequest;
 use super::scrolling_table::{COLUMN_WIDTH_MIN, Grid, GridCell, GridRow};
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::screen::Request;
+use crate::tui::screen::startup_options::StartScreen;
 use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::StyleRole;
@@ -169,10 +169,12 @@ fn add_detail(prose: &mut Prose<'_>, rank: u8, label: &str, text: &str) {
 }
 
 /// Opens the cell's worst run, paused where its verdict first shows.
-pub(super) fn open(cell: Option<&Cell>) -> BoardRequest {
+pub(super) fn open(cell: Option<&Cell>) -> Request {
     match cell.and_then(worst_run) {
-        Some(start) => BoardRequest::OpenRun(Ok(start)),
-        None => BoardRequest::Notify("This cell has no run, because there is nothing to inject."),
+        Some(start) => Request::Open(start),
+        None => {
+            Request::Notify("This cell has no run, because there is nothing to inject.".to_owned())
+        }
     }
 }
 
@@ -227,9 +229,7 @@ mod tests {
     fn each_cell_agrees_with_the_run_that_it_opens() {
         let mut wrong = Vec::new();
         for cell in share(stored().iter().filter(|cell| cell.strength == Strength::OneFault)) {
-            let BoardRequest::OpenRun(Ok(StartScreen::Replay { mut session, .. })) =
-                open(Some(cell))
-            else {
+            let Request::Open(StartScreen::Replay { mut session, .. }) = open(Some(cell)) else {
                 assert_eq!(cell.verdict, Verdict::NotApplicable);
                 continue;
             };

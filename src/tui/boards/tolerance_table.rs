@@ -10,8 +10,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::scrolling_table::Grid;
+use super::taxonomy::Taxonomy;
 use super::{Board, tolerance_cells};
 use crate::tui::input::command::Arrow;
+use crate::tui::screen::{Context, Request};
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -25,14 +28,12 @@ pub struct Table {
     selected_column: usize,
     /// Whether the table shows one fault, or more than each protocol is designed for.
     strength: Strength,
-    /// The board that was open before the table, to which Esc returns.
-    pub(in crate::tui) opener: Option<Board>,
 }
 
 impl Table {
-    /// Records the board that opened the table. If it is the taxonomy, takes over its selection.
-    pub(in crate::tui) fn open_from(&mut self, opener: Option<Board>) {
-        if let Some(Board::Taxonomy(taxonomy)) = &opener {
+    /// Selects the taxonomy's class and protocol, if the user comes from there.
+    pub(super) fn take_selection_from(&mut self, taxonomy: Option<&Taxonomy>) {
+        if let Some(taxonomy) = taxonomy {
             if let Some(cell) = taxonomy.selected_cell()
                 && let Some(row) = protocols().position(|entry| entry.name == cell.protocol)
             {
@@ -41,18 +42,6 @@ impl Table {
             self.selected_column = taxonomy.column();
             // The taxonomy shows only the results for one fault, so its selection refers to those.
             self.strength = Strength::OneFault;
-        }
-        self.opener = opener;
-    }
-
-    pub(super) fn move_selection(&mut self, direction: Arrow) {
-        match direction {
-            Arrow::Up => self.selected_row = self.selected_row.saturating_sub(1),
-            Arrow::Down => self.selected_row = (self.selected_row + 1).min(protocols().count() - 1),
-            Arrow::Left => self.selected_column = self.selected_column.saturating_sub(1),
-            Arrow::Right => {
-                self.selected_column = (self.selected_column + 1).min(classes().count() - 1);
-            }
         }
     }
 
@@ -73,7 +62,7 @@ impl Table {
     }
 
     /// Draws the table, and the details of the selected cell.
-    pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    fn draw_page(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let title = format!("Tolerance table: {}", self.strength.title());
         let area = super::draw_title(theme, &title, "each cell shows its worst run", area, buf);
 
@@ -95,5 +84,26 @@ impl Table {
         prose.add_blank_row(5);
         prose.add_paragraph(2, StyleRole::Muted, &tolerance_cells::legend(self.strength));
         prose.draw(below, buf);
+    }
+}
+
+impl Board for Table {
+    fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer, _: &mut Drawn) {
+        self.draw_page(context.theme, area, buf);
+    }
+
+    fn move_selection(&mut self, direction: Arrow) {
+        match direction {
+            Arrow::Up => self.selected_row = self.selected_row.saturating_sub(1),
+            Arrow::Down => self.selected_row = (self.selected_row + 1).min(protocols().count() - 1),
+            Arrow::Left => self.selected_column = self.selected_column.saturating_sub(1),
+            Arrow::Right => {
+                self.selected_column = (self.selected_column + 1).min(classes().count() - 1);
+            }
+        }
+    }
+
+    fn open(&self) -> Request {
+        tolerance_cells::open(self.selected_cell())
     }
 }

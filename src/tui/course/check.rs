@@ -26,7 +26,7 @@ use ratatui::layout::Rect;
 use super::{LessonScreen, page};
 use crate::tui::cast::motion;
 use crate::tui::oncall::excerpt;
-use crate::tui::screen_context::Context;
+use crate::tui::screen::Context;
 use crate::tui::views::view_inputs::Drawn;
 
 /// The terminal sizes at which every page is checked, in columns and rows.

@@ -20,7 +20,7 @@ use super::LessonScreen;
 use super::page::{draw_footer, title};
 use crate::tui::input::command::Command;
 use crate::tui::page::{self, ending};
-use crate::tui::screen_context::Context;
+use crate::tui::screen::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};

@@ -20,7 +20,7 @@ use crate::tui::boards::lesson_figures;
 use crate::tui::cast::{self, Motion, motion};
 use crate::tui::incident::{self, Map};
 use crate::tui::oncall::excerpt;
-use crate::tui::screen_context::Context;
+use crate::tui::screen::Context;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::{Spans, reflow};

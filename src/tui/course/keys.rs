@@ -4,10 +4,10 @@
 //! keys to show as hints. A *beat* is one page of the lesson.
 
 use super::{LEAD_US, LessonScreen};
-use crate::tui::input::command::{CLASSES, Command, Scope};
+use crate::tui::incident::{self, IncidentPlayer};
+use crate::tui::input::command::{CLASSES, Command};
 use crate::tui::lab::Lab;
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Commands, Offer, Request, say};
+use crate::tui::screen::{Context, Offer, Request, say};
 
 const REPLAY: Command = Command::Run;
 
@@ -89,11 +89,13 @@ impl LessonScreen {
     fn open_lab(&self, context: &Context<'_>) -> Vec<Request> {
         let mut lab = Lab::new(self.lesson().session().clone(), self.player.lesson.title.clone());
         lab.run.running = false;
-        if let Some(sample) = self.lesson().turn().picture().sample() {
-            lab.show_sample(sample);
+        let mut player = IncidentPlayer::over(&mut lab, None);
+        if let (Some(player), Some(sample)) = (&mut player, self.lesson().turn().picture().sample())
+        {
+            player.show_sample(&lab, sample);
         }
         let hint = format!("{} returns to the lesson.", context.hints().name(Command::Back));
-        vec![Request::Run(Box::new(lab)), Request::Notify(hint)]
+        vec![Request::Run(incident::screens(lab, player)), Request::Notify(hint)]
     }
 
     fn skip_offer(&self) -> Offer {
@@ -185,12 +187,8 @@ pub(super) fn back_offer() -> Offer {
     Offer::new(&[Command::StepBack], "back", "Goes back one step.")
 }
 
-impl Commands for LessonScreen {
-    fn scope(&self) -> Scope {
-        Scope::Course
-    }
-
-    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+impl LessonScreen {
+    pub(super) fn key_offers(&self) -> Vec<Offer> {
         let mut offers =
             if self.player.is_over { self.end_page_offers() } else { self.beat_offers() };
         let description = "Leaves the lesson. Your place is saved.";

@@ -21,23 +21,21 @@ mod tests;
 
 use std::sync::Arc;
 
-use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
-
-pub(crate) use check::{check, unknown_names};
-
 use faultlab_course::lessons::course::Lesson;
 use faultlab_course::lessons::course::format::{ChoiceTexts, Member};
 use faultlab_course::lessons::course::player::Player;
 use faultlab_course::lessons::short_path::Stop;
 use faultlab_course::oncall::investigation::Dashboard;
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
 
 use crate::tui::cast::motion::{self, FRAME_US, LEAD_US};
-use crate::tui::input::command::Command;
+use crate::tui::input::command::{Command, Scope};
 use crate::tui::oncall::excerpt;
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Request, Screen, say};
+use crate::tui::screen::{Activity, Context, Host, Layer, Offer, Request, Screen, Wheel, say};
 use crate::tui::views::view_inputs::Drawn;
+
+pub(crate) use check::{check, unknown_names};
 
 #[derive(Debug)]
 pub(crate) struct LessonScreen {
@@ -174,36 +172,61 @@ impl LessonScreen {
         }
         parts.join(" ")
     }
-}
-
-impl Screen for LessonScreen {
-    fn name(&self) -> &str {
-        &self.player.lesson.title
-    }
-
-    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
-        self.undo_if_interrupted(|screen| screen.perform(command, context))
-    }
-
-    fn click(&mut self, row: Option<usize>, context: &Context<'_>) -> Vec<Request> {
-        self.undo_if_interrupted(|screen| Some(screen.choose(row?, context))).unwrap_or_default()
-    }
 
     fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
         self.scroll = self.scrolled(self.scroll, rows, context);
     }
+}
 
-    fn is_playing(&self) -> bool {
-        self.is_animating()
+impl Screen for LessonScreen {
+    fn layer(&self) -> Layer {
+        Layer::Page
     }
 
-    fn play(&mut self, real_us: u64, context: &Context<'_>) {
-        let Some(played_us) = self.played_us else { return };
+    fn name(&self) -> Option<&str> {
+        Some(&self.player.lesson.title)
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Course
+    }
+
+    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+        self.key_offers()
+    }
+
+    fn handle(&mut self, command: Command, host: &mut Host<'_>) -> Option<Vec<Request>> {
+        let context = &host.context();
+        self.undo_if_interrupted(|screen| screen.perform(command, context))
+    }
+
+    fn click(&mut self, row: Option<usize>, _: Position, host: &mut Host<'_>) -> Vec<Request> {
+        let context = &host.context();
+        self.undo_if_interrupted(|screen| Some(screen.choose(row?, context))).unwrap_or_default()
+    }
+
+    fn wheel(&mut self, wheel: Wheel, host: &mut Host<'_>) -> Vec<Request> {
+        self.scroll_by(wheel.rows, &host.context());
+        Vec::new()
+    }
+
+    fn activity(&self, _: &Context<'_>) -> Activity {
+        Activity::playing_if(self.is_animating())
+    }
+
+    fn tick(
+        &mut self,
+        real_us: u64,
+        _: &mut dyn FnMut() -> bool,
+        host: &mut Host<'_>,
+    ) -> Vec<Request> {
+        let Some(played_us) = self.played_us else { return Vec::new() };
         // Advance by at most one frame's duration, however long the last redraw took.
         let played_us = played_us + real_us.min(FRAME_US);
-        let is_over = context.options.reduced_motion
+        let is_over = host.options().reduced_motion
             || played_us >= motion::end_us(&self.player.turn().frames);
         self.played_us = if is_over { None } else { Some(played_us) };
+        Vec::new()
     }
 
     fn draw(
@@ -221,7 +244,7 @@ impl Screen for LessonScreen {
         0
     }
 
-    fn screen_reader_text(&self) -> String {
+    fn screen_reader_text(&self, _: &Context<'_>) -> String {
         if self.player.is_over { end_page::aloud(self) } else { self.beat_aloud() }
     }
 }

@@ -11,8 +11,9 @@ use ratatui::style::Modifier;
 use super::check::text_in;
 use super::figure::{Figure, FigureReport};
 use super::{LEAD_US, LessonScreen, page};
+use crate::tui::exercise::ExerciseScreen;
 use crate::tui::input::{Code, Event, Mouse};
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::Theme;
@@ -23,7 +24,7 @@ fn begin(name: &str) -> State {
 }
 
 fn lesson(state: &State) -> &LessonScreen {
-    state.app.top_as().expect("a lesson is open")
+    state.stack.get().expect("a lesson is open")
 }
 
 fn draw(state: &mut State, size @ (width, height): (u16, u16)) -> Buffer {
@@ -217,8 +218,8 @@ fn the_last_page_offers_the_missed_questions_the_exercises_and_the_moments() {
         let mut state = finished();
         assert!(course_lesson.exercises.len() == 2 && page.contains(title), "{page}");
         app::input(&mut state, Code::Char(key));
-        let lab = state.shown_lab().expect("it has opened");
-        assert_eq!(lab.exercise.is_some(), key == '1');
+        assert!(state.shown_lab().is_some());
+        assert_eq!(state.stack.get::<ExerciseScreen>().is_some(), key == '1');
     }
 }
 

@@ -13,7 +13,7 @@
 use faultlab_course::design::Brief;
 
 use super::{Challenge, text};
-use crate::tui::screen_context::frame::Frame;
+use crate::tui::screen::frame::Frame;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 

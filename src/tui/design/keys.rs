@@ -11,10 +11,9 @@ use faultlab_course::design::attempt::Attempt;
 use faultlab_course::oncall::Class;
 
 use super::{Challenge, Designer, Page, pages};
-use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, Scope, UP_DOWN};
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, UP_DOWN};
+use crate::tui::screen::startup_options::StartScreen;
+use crate::tui::screen::{Context, Offer, Request, Screen, say};
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
 /// The command that switches between the form and the results, if they are not side by side.
@@ -97,12 +96,8 @@ impl Designer {
     }
 }
 
-impl Commands for Designer {
-    fn scope(&self) -> Scope {
-        Scope::Design
-    }
-
-    fn offers(&self, context: &Context<'_>) -> Vec<Offer> {
+impl Designer {
+    pub(super) fn key_offers(&self, context: &Context<'_>) -> Vec<Offer> {
         let Some(challenge) = self.open_challenge() else {
             return vec![
                 Offer::new(&UP_DOWN, "choose", "Chooses a brief."),

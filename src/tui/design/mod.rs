@@ -24,10 +24,11 @@ use ratatui::layout::Rect;
 use self::pages::PageRows;
 use self::text::Report;
 use super::input::command::Command;
-use super::screen_context::Context;
-use super::screen_context::frame::Frame;
-use super::screen_context::screen::{Request, Screen};
+use super::screen::frame::Frame;
+use super::screen::{Context, Request, Screen};
 use super::views::view_inputs::Drawn;
+use crate::tui::input::command::Scope;
+use crate::tui::screen::{Activity, Host, Layer, Offer, Wheel};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Page {
@@ -161,10 +162,15 @@ impl Designer {
         }
     }
 
+    fn is_testing(&self) -> bool {
+        let attempt = self.open_challenge().and_then(|challenge| challenge.attempt.as_ref());
+        attempt.is_some_and(|attempt| !attempt.is_complete())
+    }
+
     /// Tests the design until that is done or the frame must be drawn. Returns the progress to
     /// save, if the design has just passed.
     fn test_design(&mut self, out_of_time: &mut dyn FnMut() -> bool) -> Option<LessonProgress> {
-        if !self.is_busy() {
+        if !self.is_testing() {
             return None;
         }
         let challenge = &mut self.challenges[self.selected];
@@ -195,11 +201,27 @@ impl Designer {
         let session = challenge.attempt.as_ref()?.defeating_run()?;
         Some((session, format!("design {}", challenge.brief.name)))
     }
+
+    fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
+        self.scroll = self.scrolled(self.scroll, rows, context);
+    }
 }
 
 impl Screen for Designer {
-    fn name(&self) -> &'static str {
-        "design briefs"
+    fn layer(&self) -> Layer {
+        Layer::Page
+    }
+
+    fn name(&self) -> Option<&str> {
+        Some("design briefs")
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Design
+    }
+
+    fn offers(&self, context: &Context<'_>) -> Vec<Offer> {
+        self.key_offers(context)
     }
 
     fn unsaved_work(&self) -> Option<&'static str> {
@@ -209,7 +231,8 @@ impl Screen for Designer {
         has_work.then_some("Your design hasn't passed yet, and will be lost.")
     }
 
-    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+    fn handle(&mut self, command: Command, host: &mut Host<'_>) -> Option<Vec<Request>> {
+        let context = &host.context();
         let before = self.location();
         let requests = self.perform(command, context);
         if self.location() != before {
@@ -218,22 +241,23 @@ impl Screen for Designer {
         requests
     }
 
-    fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
-        self.scroll = self.scrolled(self.scroll, rows, context);
+    fn wheel(&mut self, wheel: Wheel, host: &mut Host<'_>) -> Vec<Request> {
+        self.scroll_by(wheel.rows, &host.context());
+        Vec::new()
     }
 
-    fn is_busy(&self) -> bool {
-        let attempt = self.open_challenge().and_then(|challenge| challenge.attempt.as_ref());
-        attempt.is_some_and(|attempt| !attempt.is_complete())
+    fn activity(&self, _: &Context<'_>) -> Activity {
+        Activity::computing_if(self.is_testing())
     }
 
-    fn work(
+    fn tick(
         &mut self,
-        context: &Context<'_>,
+        _: u64,
         out_of_time: &mut dyn FnMut() -> bool,
+        host: &mut Host<'_>,
     ) -> Vec<Request> {
         let Some(result) = self.test_design(out_of_time) else { return Vec::new() };
-        let save_progress = &context.options.save_progress;
+        let save_progress = &host.options().save_progress;
         // `Saved` makes the home screen rebuild its entries. It is sent even if saving fails.
         match save_progress(records::PROGRESS_NAME, &result) {
             Ok(()) => vec![Request::Saved],
@@ -241,7 +265,7 @@ impl Screen for Designer {
         }
     }
 
-    fn screen_reader_text(&self) -> String {
+    fn screen_reader_text(&self, _: &Context<'_>) -> String {
         let Some(challenge) = self.open_challenge() else {
             return self.challenges[self.selected].brief.title.clone();
         };

@@ -21,7 +21,7 @@ use faultlab_support::english;
 use super::text::{self, Verdict};
 use super::{Challenge, Designer, Page, form, keys, results};
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, UP_DOWN};
-use crate::tui::screen_context::frame::{Frame, Labelled};
+use crate::tui::screen::frame::{Frame, Labelled};
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 

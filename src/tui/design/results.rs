@@ -8,7 +8,7 @@ use unicode_width::UnicodeWidthStr;
 use super::Challenge;
 use super::defeat::{BINS_PER_SECOND, Defeat, Zone};
 use super::text::{self, Report};
-use crate::tui::screen_context::frame::Frame;
+use crate::tui::screen::frame::Frame;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;

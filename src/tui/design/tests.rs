@@ -15,11 +15,12 @@ use ratatui::layout::Rect;
 
 use super::text::Report;
 use crate::tui::State;
-use crate::tui::app::controllers::design as controller;
+use crate::tui::app::open::design as controller;
+use crate::tui::app::tests::is_page_busy;
 use crate::tui::app::{self, draw};
 use crate::tui::input::{Code, Event};
-use crate::tui::screen_context::screen::Screen;
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::Screen;
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 
 const SMALL: (u16, u16) = (80, 24);
 
@@ -40,7 +41,7 @@ fn press(state: &mut State, keys: &str) -> String {
             key => Code::Char(key),
         };
         app::input(state, code);
-        while state.screen().is_some_and(Screen::is_busy) {
+        while is_page_busy(state) {
             app::tick(state, 33_000, &mut || true);
         }
     }
@@ -66,11 +67,11 @@ fn the_tutorial_goes_from_the_question_through_a_defeat_to_par() {
             "{defeat}"
         );
         press(&mut state, "l");
-        assert_eq!(state.lab.as_ref().map(|lab| lab.session().snapshot().nodes.len()), Some(2));
+        assert_eq!(state.lab().map(|lab| lab.session().snapshot().nodes.len()), Some(2));
         assert_eq!(press(&mut state, "\x1b"), defeat);
         let passed = press(&mut state, &format!("{back}k>\n"));
         assert!(passed.contains("which is par") && passed.contains("attempt 2"), "{passed}");
-        let designer: &super::Designer = state.app.top_as().expect("it is open");
+        let designer: &super::Designer = state.stack.get().expect("it is open");
         assert_eq!(records::best_cost(&designer.progress, &design::all()[0]), Some(32));
         assert!(press(&mut state, "n").contains("brief 1 of 8"));
     }

@@ -4,19 +4,20 @@ use faultlab_course::lessons::format::diagrams_and_metrics::Picture;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::ExerciseScreen;
+use super::run_figure::{with_figure, with_run_view};
 use crate::tui::boards::{lesson_figures, taxonomy};
-use crate::tui::incident;
-use crate::tui::lab::exercise_controller::ExerciseController;
-use crate::tui::lab::{Lab, choose_overview};
+use crate::tui::incident::{self, IncidentPlayer};
+use crate::tui::lab::{Lab, footer};
 use crate::tui::overview::{Controls, details};
-use crate::tui::screen_context::{Context, key_hints, with_run_view};
+use crate::tui::screen::Context;
 use crate::tui::views::view_inputs::Hit;
 
 /// Returns the minimum height of the current step's figure, or `None` if it has none.
 pub(super) fn min_height(
     context: &Context<'_>,
     lab: &Lab,
-    exercise: &ExerciseController,
+    exercise: &ExerciseScreen,
     width: u16,
 ) -> Option<u16> {
     let rows = match exercise.picture() {
@@ -24,11 +25,9 @@ pub(super) fn min_height(
         Picture::Taxonomy => taxonomy::overview_height(width),
         Picture::Hierarchy => lesson_figures::HIERARCHY_HEIGHT,
         Picture::Tolerance => lesson_figures::TOLERANCE_HEIGHT,
-        _ if incident::is_shown(lab) || lab.panes.are_shown => incident::ROWS_MIN,
-        _ => with_run_view(context, lab, |run, options| {
-            choose_overview::with_figure(lab, exercise, run, |figure| {
-                figure.min_height(options, width)
-            })
+        _ if incident::shown(context).is_some() || lab.panes.are_shown => incident::ROWS_MIN,
+        _ => with_run_view(context, lab, exercise, |run, options| {
+            with_figure(lab, exercise, run, |figure| figure.min_height(options, width))
         }),
     };
     (rows > 0).then_some(rows)
@@ -39,7 +38,7 @@ pub(super) fn min_height(
 pub(super) fn draw(
     context: &Context<'_>,
     lab: &Lab,
-    exercise: &ExerciseController,
+    exercise: &ExerciseScreen,
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
@@ -51,23 +50,30 @@ pub(super) fn draw(
             let hidden_cells = exercise.tutor().cells_to_predict();
             lesson_figures::draw_tolerance(context.theme, &hidden_cells, area, buf);
         }
-        _ if incident::is_shown(lab) => draw_incident(context, lab, area, buf),
-        _ if lab.panes.are_shown => with_run_view(context, lab, |run, options| {
+        _ if let Some(player) = incident::shown(context) => {
+            draw_incident(context, player, lab, area, buf)
+        }
+        _ if lab.panes.are_shown => with_run_view(context, lab, exercise, |run, options| {
             details::draw(&run, options, area, buf, hits);
         }),
-        _ => with_run_view(context, lab, |run, options| {
-            choose_overview::with_figure(lab, exercise, run, |figure| {
+        _ => with_run_view(context, lab, exercise, |run, options| {
+            with_figure(lab, exercise, run, |figure| {
                 figure.draw(options, area, buf, hits);
             });
         }),
     }
 }
 
-fn draw_incident(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer) {
+fn draw_incident(
+    context: &Context<'_>,
+    player: &IncidentPlayer,
+    lab: &Lab,
+    area: Rect,
+    buf: &mut Buffer,
+) {
     // The incident view adds its own margin, so widen the area by a column on each side. Clear
     // its key hints, because the exercise page lists the keys.
     let area = Rect { x: area.x - 1, width: area.width + 2, ..area };
-    let controls =
-        Controls { keys: Vec::new(), message: None, ..key_hints::run_controls(context, lab) };
-    incident::draw(lab, &controls, context.theme, area, buf);
+    let controls = Controls { message: None, ..footer::controls(context, lab, Vec::new()) };
+    incident::draw(player, lab, &controls, context.theme, area, buf);
 }

@@ -1,15 +1,27 @@
-//! Draws exercises, reviews and the exam. `course` draws lessons.
+//! An exercise, such as a task, a review or the exam. It lies over the lab that has its run.
+//! `course` has the lessons.
 //!
-//! `screen` draws the interactive page, and `task` the page on which the learner injects faults to
-//! reach a goal.
+//! `state` holds its `Tutor` and its page, `guide` connects that to the run, and `screen` has its keys.
+//! `attempt` plays a
+//! task of the course. `drawing` draws a step, and `task` the page on which the learner injects
+//! faults to reach a goal.
 
+pub(crate) mod attempt;
+mod attempt_page;
 pub(crate) mod blocks;
+mod course_task;
+pub(crate) mod drawing;
 mod figure;
-pub(crate) mod glossary;
+mod guide;
+mod lesson_ending;
 mod markdown;
+mod run_figure;
 mod run_timelines;
-pub(crate) mod screen;
+mod screen;
+pub mod state;
 mod step_text;
 mod task;
 
-pub(crate) use glossary::GlossaryOverlay;
+pub use state::ExerciseScreen;
+
+pub(crate) const LAB_CLOSED: &str = "The lab is closed until you have answered.";

@@ -1,289 +1,318 @@
-//! Draws one step of an exercise, a review or the exam.
-//!
-//! From the top, the page has an introduction, a *figure* such as the cluster or a chart, and then
-//! the question, the choices and the reply. On a short screen, it gives up its blank rows first and
-//! then the figure. Text that still does not fit can be scrolled.
-//!
-//! `ExerciseController` holds the current page, and `Lab` the simulated run that the figure shows.
-//! `step_text` lays out the text, and `figure` chooses and draws the figure.
+//! An exercise as a screen, and its keys. It steps aside while the learner experiments in the lab.
 
 use faultlab_course::lessons::Input;
-use faultlab_course::lessons::course::player::StepCount;
+use faultlab_course::lessons::page_content::{self, Block};
+use faultlab_support::english;
+use itertools::Itertools;
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Position, Rect};
 
-use super::blocks::{OpenChoices, Sheet, Style};
-use super::step_text::StepText;
-use super::{figure, task};
-use crate::tui::input::command::{Command, LEFT_RIGHT, PAGES};
-use crate::tui::lab::Lab;
-use crate::tui::lab::exercise_controller::{ExerciseController, command_for};
-use crate::tui::overview::footer::failure_class_keys;
-use crate::tui::page::{self, ending};
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::footer::Footer;
+use super::attempt::{Attempt, Phase};
+use super::state::command_for;
+use super::{ExerciseScreen, LAB_CLOSED, blocks, drawing};
+use crate::tui::glossary::Glossary;
+use crate::tui::incident;
+use crate::tui::input::command::{CLASSES, Command, Scope, UP_DOWN};
+use crate::tui::input::keymap::Keymap;
+use crate::tui::input::{Code, Key};
+use crate::tui::lab::{self, Lab, footer, mouse};
+use crate::tui::screen::buttons::{self, Button, SCROLL_BUTTONS};
+use crate::tui::screen::help_items::{HelpItem, HelpSection};
+use crate::tui::screen::startup_options::StartScreen;
+use crate::tui::screen::{
+    Context, Host, Layer, Offer, Request, Screen, Stack, Wheel, builtin_content, say,
+};
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::drawing::clear_area;
-use crate::tui::widgets::key_row::KeyHint;
-use crate::tui::widgets::paragraphs::{split_bottom, split_top};
-use crate::tui::widgets::scroll;
-use crate::tui::widgets::spans::{Spans, draw_rows};
-use crate::tui::widgets::styled_row::Row;
+use crate::tui::widgets::scroll::{self, PAGE_ROWS};
 
-/// How well an exercise step's text and figure fitted on the screen.
-#[derive(Clone, Copy, Debug, Default)]
-pub(in crate::tui) struct Fit {
-    /// Number of rows of exercise text that can only be reached by scrolling.
-    pub hidden_rows: usize,
-    /// The area of the figure, which is empty if there was no room for it.
-    pub figure: Rect,
+impl ExerciseScreen {
+    /// Looks a key up among the commands that only exercises have, and that work on this page.
+    fn own_command(&self, key: Key, context: &Context<'_>) -> Option<Command> {
+        let mut commands = context.keymap.commands(Scope::Exercise, key).map(Command::current);
+        commands.find(|command| self.offers_command(*command))
+    }
+
+    /// Carries out a command, if the current page has a use for it.
+    fn perform(&mut self, command: Command, host: &mut Host<'_>) -> Option<Vec<Request>> {
+        if command == Command::Open
+            && let Some(index) = self.selected
+        {
+            return Some(choose(index));
+        }
+        if let Some(input) = self.input_for(command) {
+            return Some(vec![Request::Exercise(input)]);
+        }
+
+        let has_missed_goal = self.has_missed_goal(host.stack().get::<Lab>()?.session());
+        Some(match command {
+            Command::Run if self.attempt().is_some_and(Attempt::has_result) => {
+                self.replay_attempt(host.get_mut()?);
+                Vec::new()
+            }
+            // The goal is missed and the run accepts no more commands, so start over with a hint.
+            Command::Open if has_missed_goal && self.locked().is_some() => {
+                let mut requests = self.take_input(Input::Restart, host);
+                if self.offers_command(Command::Hint) {
+                    requests.push(Request::Exercise(Input::Hint));
+                }
+                requests
+            }
+            Command::Open if self.offers_command(Command::Hint) => {
+                vec![Request::Exercise(Input::Hint)]
+            }
+            Command::SkipTask if self.offers_command(command) => {
+                vec![Request::Open(StartScreen::Lesson(self.after_skipping()?.to_owned()))]
+            }
+            Command::OpenIncident => {
+                let start = builtin_content::open_incident(self.incident()?);
+                vec![start.map_or_else(Request::Notify, Request::Open)]
+            }
+            Command::Practise if self.offers_command(command) => {
+                vec![Request::Practise(self.name.clone())]
+            }
+            Command::Glossary => {
+                vec![Request::Glossary(self.page.blocks.iter().map(Block::plain).join(" "))]
+            }
+            Command::StepBack => say("There is no way back from this step."),
+            Command::OpenLab => say(LAB_CLOSED),
+            // Until the result, a fault may look as if it were contained. So go there before the
+            // command's definition explains the run.
+            Command::Why
+                if self.attempt().is_some_and(|attempt| attempt.phase == Phase::Playing) =>
+            {
+                self.skip_to_result(host.get_mut()?);
+                return None;
+            }
+            Command::LEFT | Command::RIGHT | Command::Page(_)
+                if self.select_or_scroll(command, host) =>
+            {
+                Vec::new()
+            }
+            _ => return None,
+        })
+    }
+
+    /// Handles a key that `command` has passed on as it is.
+    fn take_key(&mut self, key: Key, host: &Host<'_>) -> Option<Vec<Request>> {
+        if let Some(input) = self.choice_for_key(key.code) {
+            return Some(vec![Request::Exercise(input)]);
+        }
+        let arrow = host.context().keymap.lab_command(key)?;
+        Some(if self.select_or_scroll(arrow, host) {
+            Vec::new()
+        } else {
+            vec![Request::Perform(arrow)]
+        })
+    }
+
+    /// Selects one of the page's choices if the page fits on the screen, and otherwise scrolls it.
+    /// Returns whether the command did either.
+    fn select_or_scroll(&mut self, command: Command, host: &Host<'_>) -> bool {
+        let choice_count = blocks::open_choices(&self.page.blocks).len();
+        if matches!(command, Command::Move(_)) && choice_count > 0 && self.hidden_rows(host) == 0 {
+            let offset = if matches!(command, Command::UP | Command::LEFT) { -1 } else { 1 };
+            // Without a selection, select the first.
+            let moved = self.selected.map(|index| scroll::by(index, offset, choice_count - 1));
+            self.selected = Some(moved.unwrap_or(0));
+            return true;
+        }
+
+        match command {
+            Command::UP => self.scroll_by(-1, host),
+            Command::DOWN => self.scroll_by(1, host),
+            Command::PAGE_UP => self.scroll_by(-PAGE_ROWS, host),
+            Command::PAGE_DOWN => self.scroll_by(PAGE_ROWS, host),
+            _ => false,
+        }
+    }
+
+    /// Scrolls the page by `rows`. Returns `false` if it fits on the screen.
+    fn scroll_by(&mut self, rows: isize, host: &Host<'_>) -> bool {
+        let max_scroll = self.hidden_rows(host);
+        if max_scroll > 0 {
+            self.scroll = scroll::by(self.scroll, rows, max_scroll);
+        }
+        max_scroll > 0
+    }
+
+    fn hidden_rows(&self, host: &Host<'_>) -> usize {
+        let (_, hidden_rows) = host.context_with(self).draw_off_screen();
+        hidden_rows
+    }
 }
 
-/// Draws an exercise's current step over the whole screen.
-pub(in crate::tui) fn draw(
-    context: &Context<'_>,
-    lab: &Lab,
-    exercise: &ExerciseController,
-    screen: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) -> Fit {
-    // A task, in which the learner injects faults to reach a goal, has a layout of its own.
-    if let Some(attempt) = exercise.attempt()
-        && task::fits(lab, screen)
-    {
-        let figure = task::draw(context, lab, exercise, attempt, screen, buf, drawn);
-        return Fit { hidden_rows: 0, figure };
-    }
-
-    let area = page::area(screen);
-    let mut canvas = Canvas { buf, theme: context.theme, area };
-    let steps = StepCount { reached: exercise.page.step_number, total: exercise.page.step_count };
-    page::draw_header(&exercise.page.title, steps, area, &mut canvas);
-    let (_, below_header) = split_top(area, 1);
-    let body = draw_keys(context, lab, exercise, below_header, canvas.buf, drawn);
-    draw_step(context, lab, exercise, body, &mut canvas, drawn)
+/// Answers with the choice at `index`, as its digit does.
+fn choose(index: usize) -> Vec<Request> {
+    vec![Request::Exercise(Input::Digit(index as u8 + 1))]
 }
 
-/// Draws the step into `body`, which is what the header and the keys leave of the canvas.
-///
-/// ```text
-/// above      the introduction
-/// figure     gets the rows that the text leaves
-/// beneath    the question, the choices and the reply, which can scroll
-/// notice     a short message to the user, drawn over the last rows
-/// ```
-pub(in crate::tui) fn draw_step(
-    context: &Context<'_>,
-    lab: &Lab,
-    exercise: &ExerciseController,
-    body: Rect,
-    canvas: &mut Canvas<'_>,
-    drawn: &mut Drawn,
-) -> Fit {
-    let page_area = canvas.area;
-    let toast = context.toast.map(|toast| context.theme.substitute_names(toast));
-    let notice = page::notice_rows(toast.as_deref(), page_area.width);
-    let is_last_page = !exercise.ending.is_empty();
-    if is_last_page {
-        let hidden_rows = draw_ending(context, exercise, &notice, body, canvas);
-        return Fit { hidden_rows, ..Fit::default() };
+impl Screen for ExerciseScreen {
+    fn draw(
+        &self,
+        context: &Context<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) -> usize {
+        context
+            .lab()
+            .map_or(0, |lab| drawing::draw(context, lab, self, area, buf, drawn).hidden_rows)
     }
 
-    let figure_height_min = figure::min_height(context, lab, exercise, page_area.width);
-    let text = StepText::fit(context, exercise, page_area, body.height, figure_height_min);
-    // Omit the figure if the text leaves no room for it.
-    let figure_height_min = figure_height_min.filter(|&rows| text.leaves(rows, body.height));
-    let StepText { mut above, mut beneath, gap } = text;
-    if gap > 0 && !above.is_empty() {
-        above.push(Spans::new());
+    fn handle(&mut self, command: Command, host: &mut Host<'_>) -> Option<Vec<Request>> {
+        match command {
+            Command::Typed(key) => self.take_key(key, host),
+            _ => self.perform(command, host).or_else(|| incident::handle_beneath(command, host)),
+        }
     }
 
-    let (_, below_gap) = split_top(body, gap);
-    let fit = if let Some(figure_height_min) = figure_height_min {
-        // The text above a figure does not scroll.
-        let free_area = draw_rows(&above, below_gap, canvas);
+    fn layer(&self) -> Layer {
+        Layer::View
+    }
 
-        // Give the figure all the rows that the text beneath it and the notice do not need.
-        let figure_gap = if beneath.rows.is_empty() { 0 } else { gap };
-        let bottom_margin = figure_gap.max(notice.len() as u16);
-        let reserved = figure_gap + beneath.rows.len() as u16 + bottom_margin;
-        let figure_height = free_area.height.saturating_sub(reserved).max(figure_height_min);
-        let figure = Rect { height: figure_height.min(free_area.height), ..free_area };
-        figure::draw(context, lab, exercise, figure, canvas.buf, &mut drawn.hits);
+    fn is_shown(&self, _: &Stack) -> bool {
+        self.controls_run()
+    }
 
-        // Move the text up to the figure's last drawn row, but not while the run plays: the drawn
-        // height changes then, and the text would jump with it.
-        let used_height = if lab.run.running { figure.height } else { used_rows(figure, canvas) };
-        let (_, below_figure) = split_top(free_area, used_height + figure_gap);
-        let hidden_rows = draw_scrolled(context, exercise, &beneath, below_figure, canvas, drawn);
-        Fit { hidden_rows, figure }
-    } else {
-        // Without a figure, both parts scroll as one text.
-        beneath.prepend(above);
-        let hidden_rows = draw_scrolled(context, exercise, &beneath, below_gap, canvas, drawn);
-        Fit { hidden_rows, figure: Rect::default() }
+    fn name(&self) -> Option<&str> {
+        Some(&self.page.title)
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Lab
+    }
+
+    /// The keys that the page shows beside its choices come first, then the exercise's own commands,
+    /// and then the lab's.
+    fn command(&self, key: Key, context: &Context<'_>) -> Option<Command> {
+        if !key.modifiers.control && self.choice_for_key(key.code).is_some() {
+            return Some(Command::Typed(key));
+        }
+        let command = self
+            .own_command(key, context)
+            .or_else(|| context.keymap.dialog_command(Scope::Lab, key))?;
+        // The page may need the arrow keys to scroll. Letters such as `j` always select a node.
+        let is_arrow_key = UP_DOWN.contains(&command) && !matches!(key.code, Code::Char(_));
+        Some(if is_arrow_key { Command::Typed(key) } else { command })
+    }
+
+    /// The key that leaves for the lab also returns from there.
+    fn hotkey(&self, key: Key, context: &Context<'_>) -> Option<Command> {
+        let is_in_lab = !self.controls_run() && context.stack.top().layer().shows_run();
+        if is_in_lab { self.own_command(key, context) } else { None }
+    }
+
+    fn click(&mut self, row: Option<usize>, at: Position, host: &mut Host<'_>) -> Vec<Request> {
+        row.map_or_else(|| mouse::click_beneath(at, host), choose)
+    }
+
+    fn wheel(&mut self, wheel: Wheel, host: &mut Host<'_>) -> Vec<Request> {
+        if self.scroll_by(wheel.rows, host) {
+            Vec::new()
+        } else {
+            mouse::wheel_beneath(wheel, host)
+        }
+    }
+
+    /// Plays the lab's clock, so that the tutor can stop it at an exact event.
+    fn tick(
+        &mut self,
+        real_us: u64,
+        out_of_time: &mut dyn FnMut() -> bool,
+        host: &mut Host<'_>,
+    ) -> Vec<Request> {
+        // Hold the run still while a prompt or the glossary is open: the learner needs time to read
+        // it, and some tasks depend on timing.
+        let stack = host.stack();
+        let is_reading = stack.top_is::<Glossary>() || stack.has_prompt();
+        let Some(lab) = host.get_mut::<Lab>().filter(|_| !is_reading) else { return Vec::new() };
+
+        let was_running = self.lets_time_run();
+        if lab.play(self, real_us, out_of_time) {
+            lab.run.running &= self.lets_time_run();
+            self.follow_attempt(lab, real_us);
+        }
+        self.look_ahead_to_goal(lab, out_of_time);
+        // A toast that asks the learner to wait must not stay beneath the result.
+        if was_running && !self.lets_time_run() && self.controls_run() {
+            host.clear_toast();
+        }
+        Vec::new()
+    }
+
+    fn follow(&mut self, host: &mut Host<'_>) -> Vec<Request> {
+        let (Some(lab), player) = host.get_both() else { return Vec::new() };
+        self.keep_up(lab);
+        if let Some(player) = player {
+            self.withhold_answers(player);
+        }
+
+        // Save a task as soon as it is solved, because the learner may leave without its explanation.
+        if !self.tutor.pass_if_solved() {
+            return Vec::new();
+        }
+        let mut requests = self.save_progress(host);
+        requests.push(Request::Saved);
+        requests
+    }
+
+    fn common_offer(&self, offer: Offer, _: &Context<'_>) -> Option<Offer> {
+        match offer.commands[0] {
+            command @ (Command::StepBack | Command::OpenLab) => {
+                self.offers_command(command).then_some(offer)
+            }
+            _ => Some(offer),
+        }
+    }
+
+    fn help(&self, context: &Context<'_>) -> Vec<HelpSection> {
+        // Offer fault injection unless the lesson blocks the user's commands.
+        let inject = Offer::new(&CLASSES, "inject", "Injects a fault of that failure class.");
+        let offers = if self.locked().is_none() { vec![inject] } else { Vec::new() };
+        let mut section = HelpSection::of_screen(context, &offers);
+
+        if let Some(lab) = context.lab() {
+            let hints = drawing::step_key_hints(context, lab, self);
+            for (keys, label) in hints.needed.into_iter().chain(hints.optional) {
+                let description = english::sentence(&label);
+                section.items.push(HelpItem { keys, label, description, is_idle: false });
+            }
+        }
+        vec![section]
+    }
+
+    /// Returns buttons for the page, and for its run unless it waits for an answer.
+    fn buttons(&self, context: &Context<'_>) -> Vec<Button> {
+        let offers = self.page.offers.iter();
+        let mut own: Vec<Button> =
+            offers.flat_map(|offer| buttons_for_offer(context.keymap, offer)).collect();
+        let (_, hidden_rows) = context.draw_off_screen();
+        if hidden_rows > 0 {
+            own.extend(buttons::fixed(&SCROLL_BUTTONS));
+        }
+        if !self.awaits_answer()
+            && let Some(lab) = context.lab()
+        {
+            own.extend(lab::buttons::of_run(context, &footer::of_lab(context, lab)));
+        }
+        buttons::with_common(context, own)
+    }
+
+    fn screen_reader_text(&self, _: &Context<'_>) -> String {
+        self.page.plain()
+    }
+}
+
+/// Creates the touch buttons for one action that a lesson page offers. Choosing an answer or an
+/// experiment gets one button per option. Any other action gets a single button.
+fn buttons_for_offer(keymap: &Keymap, offer: &page_content::Offer) -> Vec<Button> {
+    let keys: Vec<String> = match offer.input {
+        Input::Digit(last) => (1..=last).map(|digit| digit.to_string()).collect(),
+        Input::Probe(last) => ('a'..='z').take(last + 1).map(String::from).collect(),
+        _ => match command_for(&offer.input) {
+            Some(command) => vec![keymap.in_lab().notation(command)],
+            None => Vec::new(),
+        },
     };
-
-    let (_, notice_area) = split_bottom(body, notice.len() as u16);
-    clear_area(context.theme, notice_area, canvas.buf);
-    page::draw_last_rows(&notice, body, canvas);
-    fit
-}
-
-/// Draws text from the scroll position on. Its choices can be clicked if no row is hidden.
-/// Returns the number of hidden rows.
-fn draw_scrolled(
-    context: &Context<'_>,
-    exercise: &ExerciseController,
-    sheet: &Sheet,
-    area: Rect,
-    canvas: &mut Canvas<'_>,
-    drawn: &mut Drawn,
-) -> usize {
-    let scroll_keys = context.hints().hint(&PAGES);
-    let hidden_rows = scroll::draw(&sheet.rows, (exercise.scroll, &scroll_keys), area, canvas);
-
-    if hidden_rows == 0
-        && let Some(OpenChoices { first_row, choices }) = &sheet.open_choices
-    {
-        let (_, choices_area) = split_top(area, *first_row as u16);
-        drawn.rows.extend(choices.places(choices_area));
-    }
-    hidden_rows
-}
-
-/// Returns the number of rows of `area` down to the last one that has anything in it.
-fn used_rows(area: Rect, canvas: &Canvas<'_>) -> u16 {
-    let is_used = |row: &Rect| row.positions().any(|at| !canvas.is_blank(at.x, at.y));
-    area.rows().rfind(is_used).map_or(0, |row| row.bottom() - area.y)
-}
-
-/// Draws the last page. Returns the number of rows that do not fit.
-fn draw_ending(
-    context: &Context<'_>,
-    exercise: &ExerciseController,
-    notice: &[Spans],
-    area: Rect,
-    canvas: &mut Canvas<'_>,
-) -> usize {
-    let width = ending::text_width(area.width);
-    let style = Style { theme: context.theme, width, is_spaced: true, selected: None };
-    let sections =
-        exercise.ending.iter().map(|section| (section.label, style.section(&section.blocks)));
-    let rows = ending::rows(sections);
-
-    let (_, below_gap) = split_top(area, 1);
-    let text_area = page::draw_last_rows(notice, below_gap, canvas);
-    let scroll_keys = context.hints().hint(&PAGES);
-    scroll::draw(&rows, (exercise.scroll, &scroll_keys), text_area, canvas)
-}
-
-/// Draws the key hints at the bottom, with the bar of failure classes above them if the learner may
-/// inject faults. Returns the rest of the area.
-fn draw_keys(
-    context: &Context<'_>,
-    lab: &Lab,
-    exercise: &ExerciseController,
-    area: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) -> Rect {
-    let StepHints { needed, optional } = step_key_hints(context, lab, exercise);
-    let footer = Footer::new(context, needed, optional);
-    let is_roomy = false;
-    let footer_rows = footer.rows(Row::new(context.theme), area.width.into(), is_roomy);
-    let above_footer = context.draw_keys(&footer_rows, area, buf, drawn);
-    let may_inject = exercise.locked().is_none();
-    if !may_inject {
-        return above_footer;
-    }
-
-    let class_rows =
-        failure_class_keys::rows(context.keymap, &lab.run.faults, context.theme, area.width);
-    context.draw_keys(&class_rows, above_footer, buf, drawn)
-}
-
-/// A step's own key hints.
-pub(in crate::tui) struct StepHints {
-    /// Always shown.
-    pub needed: Vec<KeyHint>,
-    /// Shown only if there is room.
-    pub optional: Vec<KeyHint>,
-}
-
-/// Lists the keys of the current step, without those that all screens share.
-pub(in crate::tui) fn step_key_hints(
-    context: &Context<'_>,
-    lab: &Lab,
-    exercise: &ExerciseController,
-) -> StepHints {
-    if let Some(attempt) = exercise.attempt() {
-        return task::key_hints(context, lab, exercise, attempt);
-    }
-    let needed = needed_key_hints(context, lab, exercise);
-    let optional = Vec::from_iter(optional_key_hint(context, exercise));
-    StepHints { needed, optional }
-}
-
-fn needed_key_hints(
-    context: &Context<'_>,
-    lab: &Lab,
-    exercise: &ExerciseController,
-) -> Vec<KeyHint> {
-    let mut hints = Vec::new();
-    let may_inject = exercise.locked().is_none();
-    if may_inject {
-        let target = lab.target_node().map_or_default(|node| format!(" ({node})"));
-        hints.push((context.hints().hint(&LEFT_RIGHT), format!("select{target}")));
-        hints.extend(action_hint(context, Command::Heal, "heal"));
-    }
-
-    for offer in &exercise.page.offers {
-        // The footer lists these two among the keys that all screens share.
-        if matches!(offer.input, Input::Back | Input::FreePlay) {
-            continue;
-        }
-        let key = match command_for(&offer.input) {
-            Some(command) => context.hints().name(command),
-            None => offer.key.clone(),
-        };
-        hints.push((key, offer.label.to_owned()));
-    }
-
-    for (command, label) in [
-        (Command::SkipTask, "skip task"),
-        (Command::Practise, "practise"),
-        (Command::OpenIncident, "real outage"),
-    ] {
-        if exercise.offers(command) {
-            hints.push((context.hints().name(command), label.to_owned()));
-        }
-    }
-    hints.retain(|(key, _)| !key.is_empty());
-    hints
-}
-
-/// Returns the hint for the tool that is most useful in this step.
-fn optional_key_hint(context: &Context<'_>, exercise: &ExerciseController) -> Option<KeyHint> {
-    let may_inject = exercise.locked().is_none();
-    if exercise.is_over() {
-        None
-    } else if may_inject {
-        action_hint(context, Command::Switches, "mechanisms")
-    } else if exercise.picture().shows_run() {
-        action_hint(context, Command::Why, "why")
-    } else {
-        action_hint(context, Command::Taxonomy, "failure classes")
-    }
-}
-
-/// Returns the hint for an action, unless it has no key or does not work now.
-fn action_hint(context: &Context<'_>, action: Command, label: &str) -> Option<KeyHint> {
-    let key = context.keymap.key(action);
-    if key.is_empty() || context.refusal(action).is_some() {
-        return None;
-    }
-    Some((key, label.to_owned()))
+    keys.into_iter().map(|key| Button::new(key, offer.label)).collect()
 }

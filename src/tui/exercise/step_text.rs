@@ -3,10 +3,10 @@
 use faultlab_course::lessons::page_content::{Block, OptionState};
 use ratatui::layout::Rect;
 
+use super::ExerciseScreen;
 use super::blocks::{Sheet, Style};
-use crate::tui::lab::exercise_controller::ExerciseController;
 use crate::tui::page;
-use crate::tui::screen_context::Context;
+use crate::tui::screen::Context;
 use crate::tui::widgets::spans::{Spans, reflow};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -29,7 +29,7 @@ impl StepText {
     /// `figure_height_min` is `None` if the step has no figure.
     pub(crate) fn fit(
         context: &Context<'_>,
-        exercise: &ExerciseController,
+        exercise: &ExerciseScreen,
         page_area: Rect,
         body_height: u16,
         figure_height_min: Option<u16>,
@@ -59,7 +59,7 @@ impl StepText {
         StepText::lay_out(exercise, &blocks, Style { is_spaced: false, ..style })
     }
 
-    fn lay_out(exercise: &ExerciseController, blocks: &[Block], style: Style<'_>) -> StepText {
+    fn lay_out(exercise: &ExerciseScreen, blocks: &[Block], style: Style<'_>) -> StepText {
         let SplitPage { above: blocks_above, beneath: blocks_beneath } =
             split_around_figure(blocks, style.is_spaced);
 

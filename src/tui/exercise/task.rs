@@ -14,16 +14,17 @@ use faultlab_protocols::faults::FaultSpec;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
-use super::markdown;
-use super::screen::StepHints;
+use super::attempt::{Attempt, Phase};
+use super::drawing::StepHints;
+use super::run_figure::{with_figure, with_run_view};
+use super::state::command_for;
+use super::{ExerciseScreen, markdown};
 use crate::tui::input::command::{Command, LEFT_RIGHT};
 use crate::tui::input::fault_keys;
-use crate::tui::lab::attempt::{Attempt, Phase};
-use crate::tui::lab::exercise_controller::{ExerciseController, command_for};
-use crate::tui::lab::{Lab, choose_overview};
+use crate::tui::lab::{Lab, footer};
 use crate::tui::overview::task::TaskView;
-use crate::tui::screen_context::footer::Footer;
-use crate::tui::screen_context::{Context, key_hints, with_run_view};
+use crate::tui::screen::Context;
+use crate::tui::screen::footer::Footer;
 use crate::tui::views::view_inputs::{Drawn, RunView};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::key_row::{self, KeyHint};
@@ -52,7 +53,7 @@ pub(super) fn fits(lab: &Lab, screen: Rect) -> bool {
 pub(super) fn draw(
     context: &Context<'_>,
     lab: &Lab,
-    exercise: &ExerciseController,
+    exercise: &ExerciseScreen,
     attempt: &Attempt,
     screen: Rect,
     buf: &mut Buffer,
@@ -87,9 +88,9 @@ pub(super) fn draw(
 
     // Every other task shows the overview. That lays out the whole screen, so tell it how many rows
     // the text and the keys have taken. The task's `Picture` may add a load figure or the monitor.
-    let controls = key_hints::run_controls(context, lab);
-    with_run_view(context, lab, |run, options| {
-        choose_overview::with_figure(lab, exercise, RunView { ..run }, |figure| {
+    let controls = footer::controls(context, lab, Vec::new());
+    with_run_view(context, lab, exercise, |run, options| {
+        with_figure(lab, exercise, RunView { ..run }, |figure| {
             let view = TaskView {
                 title: &exercise.page.title,
                 premise: (attempt.phase == Phase::Choosing).then(|| TaskText::of(exercise).premise),
@@ -106,7 +107,7 @@ pub(super) fn draw(
 
 /// Draws the first task's title, premise and animated picture. Returns the area of the picture.
 fn draw_frames(
-    exercise: &ExerciseController,
+    exercise: &ExerciseScreen,
     attempt: &Attempt,
     area: Rect,
     canvas: &mut Canvas<'_>,
@@ -139,7 +140,7 @@ struct TaskText<'a> {
 }
 
 impl TaskText<'_> {
-    fn of(exercise: &ExerciseController) -> TaskText<'_> {
+    fn of(exercise: &ExerciseScreen) -> TaskText<'_> {
         let Some(Block::Task { text, .. }) = exercise.page.blocks.first() else {
             return TaskText { premise: "", goal: "" };
         };
@@ -149,7 +150,7 @@ impl TaskText<'_> {
 }
 
 /// Lays out the text beneath the picture. A result takes the place of the goal.
-fn text_rows(context: &Context<'_>, exercise: &ExerciseController, width: u16) -> Vec<Spans> {
+fn text_rows(context: &Context<'_>, exercise: &ExerciseScreen, width: u16) -> Vec<Spans> {
     use StyleRole::{Accent, Contained, Failure, Text, Title};
     let theme = context.theme;
 
@@ -199,11 +200,7 @@ fn labelled(
 }
 
 /// Lays out the keys of the failure classes that the task offers.
-fn class_rows<'a>(
-    context: &Context<'a>,
-    exercise: &ExerciseController,
-    width: u16,
-) -> Vec<Row<'a>> {
+fn class_rows<'a>(context: &Context<'a>, exercise: &ExerciseScreen, width: u16) -> Vec<Row<'a>> {
     let mut hints = Vec::new();
     for digit in exercise.offered_classes() {
         // In the first task, a digit injects one particular fault without a menu, so name that
@@ -236,7 +233,7 @@ fn class_rows<'a>(
 pub(super) fn key_hints(
     context: &Context<'_>,
     lab: &Lab,
-    exercise: &ExerciseController,
+    exercise: &ExerciseScreen,
     attempt: &Attempt,
 ) -> StepHints {
     let hint = |command: Command, label: &str| (context.hints().name(command), label.to_owned());
@@ -269,7 +266,7 @@ pub(super) fn key_hints(
     if attempt.phase == Phase::Missed {
         needed.push(hint(Command::Why, "why"));
     }
-    if exercise.offers(Command::SkipTask) {
+    if exercise.offers_command(Command::SkipTask) {
         let hints = if attempt.phase == Phase::Playing { &mut optional } else { &mut needed };
         hints.push(hint(Command::SkipTask, "skip task"));
     }

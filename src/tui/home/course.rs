@@ -16,7 +16,7 @@ use ratatui::layout::Rect;
 use super::entries::{Entry, Page, SHORT_PATH_INSTRUCTION, Target};
 use super::list::{Line, draw_lines, name_span};
 use super::on_page;
-use crate::tui::screen_context::startup_options::LessonStatus;
+use crate::tui::screen::startup_options::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};

@@ -18,8 +18,8 @@ use faultlab_support::english;
 
 use super::{Choice, all_choices, file_stem};
 use crate::tui::input::command::Command;
-use crate::tui::screen_context::startup_options::{EntryKind, FIRST_RUN, HomeEntry, LessonStatus};
-use crate::tui::screen_context::{Context, builtin_content};
+use crate::tui::screen::startup_options::{EntryKind, FIRST_RUN, HomeEntry, LessonStatus};
+use crate::tui::screen::{Context, builtin_content};
 
 /// The number of entries on the top page: Resume, and the six that are always shown.
 pub(super) const TOP_ENTRIES: usize = 7;
@@ -121,7 +121,7 @@ pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
     entries.extend(glossary_entries());
     entries.push(short_path_entry(context));
     entries.extend(listed_entries(context));
-    if context.presenter.is_some() {
+    if context.is_presenting() {
         let about = "Closes the talk and its run.";
         entries.push(Entry::new(Page::Teach, Target::EndTalk, "End the talk", about));
     }
@@ -159,7 +159,7 @@ fn course_note(context: &Context<'_>) -> String {
     if lesson_status(context, EXAM) == LessonStatus::Done {
         return "complete: the exam is passed".to_owned();
     }
-    if context.short_path == LessonStatus::Started {
+    if super::of(context).short_path == LessonStatus::Started {
         return "resume: the 30-minute path".to_owned();
     }
 
@@ -182,8 +182,8 @@ fn course_note(context: &Context<'_>) -> String {
 }
 
 fn practice_note(context: &Context<'_>) -> String {
-    let cases = context.practice.cases;
-    let briefs = context.practice.briefs.len();
+    let cases = super::of(context).practice.cases;
+    let briefs = super::of(context).practice.briefs.len();
     if cases + briefs == 0 {
         return "be on call, or design a system".to_owned();
     }
@@ -207,7 +207,7 @@ fn lesson_status(context: &Context<'_>, name: &str) -> LessonStatus {
 }
 
 fn find_listed_lesson<'a>(context: &Context<'a>, name: &str) -> Option<&'a HomeEntry> {
-    context.home_entries.iter().find(|listed| listed.is_lesson() && listed.name == name)
+    super::listed(context).iter().find(|listed| listed.is_lesson() && listed.name == name)
 }
 
 /// Returns the title of the lesson, exercise or exam with this index in `LESSONS`.
@@ -254,7 +254,7 @@ fn brief_entry<'a>(
 ) -> Entry<'a> {
     let name = if index == 0 { "  tutorial".to_owned() } else { format!("  brief {index}") };
     let about = english::capitalised(&brief.title);
-    let is_passed = context.practice.briefs.contains(&&*brief.name);
+    let is_passed = super::of(context).practice.briefs.contains(&&*brief.name);
     Entry {
         status: is_passed.then_some(LessonStatus::Done),
         ..Entry::new(Page::Practice, Target::Design(Some(index)), &name, &about)
@@ -331,14 +331,14 @@ fn short_path_entry<'a>(context: &Context<'a>) -> Entry<'a> {
     let name = format!("   {}", short_path::TITLE);
     let about =
         format!("Lesson 1, the nine failure classes, and Facebook 2021. {SHORT_PATH_INSTRUCTION}");
-    let status = Some(context.short_path);
+    let status = Some(super::of(context).short_path);
     Entry { status, ..Entry::new(Page::Course, Target::ShortPath, &name, &about) }
 }
 
 /// Lists the lessons, scenarios and saved runs. The optional exercises, the review and the user's
 /// files come last, in that order.
 fn listed_entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
-    let mut entries: Vec<Entry<'a>> = context.home_entries.iter().map(listed_entry).collect();
+    let mut entries: Vec<Entry<'a>> = super::listed(context).iter().map(listed_entry).collect();
     entries.sort_by_key(|entry| {
         // The review is the only entry of the course's page that has no progress status.
         let is_review = entry.page == Page::Course && entry.status.is_none();

@@ -6,7 +6,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::entries::Entry;
 use super::on_page;
-use crate::tui::screen_context::startup_options::LessonStatus;
+use crate::tui::screen::startup_options::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};

@@ -11,7 +11,8 @@ pub(super) mod entries;
 mod front;
 mod list;
 pub(super) mod places;
-pub(super) mod showcase;
+mod screen;
+mod showcase;
 pub(crate) mod user_lessons;
 
 use std::path::Path;
@@ -22,11 +23,11 @@ use ratatui::layout::{Constraint, Rect};
 
 use self::entries::{Entry, Page, TOP_ENTRIES, Target, entries};
 use self::showcase::Showcase;
-use super::screen_context::startup_options::HomeEntry;
+use self::user_lessons::UserLesson;
+use super::screen::startup_options::HomeEntry;
 use crate::tui::input::command::{Command, LEFT_RIGHT, UP_DOWN};
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::Offer;
-use crate::tui::screen_context::startup_options::LessonStatus;
+use crate::tui::screen::startup_options::LessonStatus;
+use crate::tui::screen::{Context, Offer, Screen, State};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};
@@ -38,13 +39,49 @@ const WIDTH_MAX: u16 = 136;
 const HEIGHT_MAX: u16 = 42;
 
 /// The state of the home screen.
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 pub struct Home {
     /// Index of the selected entry.
     pub(crate) selected: usize,
     /// The lessons, scenarios and saved runs that can be opened, or `None` if the list must be
     /// rebuilt before the next frame.
     pub listed: Option<Vec<HomeEntry>>,
+    /// The user's own lessons, as last read from disk.
+    pub(crate) user_lessons: Vec<UserLesson>,
+    pub(crate) practice: Practice,
+    /// The user's progress on the 30-minute path through the course.
+    pub(crate) short_path: LessonStatus,
+    /// The cluster that runs on the top page, once the entries have been listed.
+    showcase: Option<Showcase>,
+}
+
+/// The user's saved results in on-call cases and design briefs.
+#[derive(Debug, Default)]
+pub(crate) struct Practice {
+    /// The number of cases that have been played.
+    pub cases: usize,
+    /// The names of the briefs that are passed.
+    pub briefs: Vec<&'static str>,
+}
+
+impl State {
+    pub fn home(&self) -> &Home {
+        self.stack.all().next().expect("the home screen never closes")
+    }
+
+    pub fn home_mut(&mut self) -> &mut Home {
+        self.stack.all_mut().next().expect("the home screen never closes")
+    }
+}
+
+/// Returns the home screen, whose entries the search offers too.
+fn of<'a>(context: &Context<'a>) -> &'a Home {
+    context.find().expect("the home screen never closes")
+}
+
+/// Returns the lessons, scenarios and saved runs that can be opened.
+pub(crate) fn listed<'a>(context: &Context<'a>) -> &'a [HomeEntry] {
+    of(context).listed.as_deref().unwrap_or_default()
 }
 
 /// A selectable item on the home screen.
@@ -65,17 +102,12 @@ pub(super) fn file_stem(name: &str) -> &str {
 
 /// Lists the runs and lessons that can be chosen. Whatever is open comes first.
 pub(super) fn all_choices<'a>(context: &Context<'a>) -> Vec<Choice<'a>> {
-    let open_run = context.lab.map(|lab| match lab.exercise.as_deref() {
-        Some(exercise) => exercise.page.title.as_str(),
-        None => lab.name.as_str(),
-    });
-
     let mut choices = Vec::new();
-    if let Some(name) = open_run.or(context.stacked_screen_name) {
+    if let Some(name) = context.stack.current().find_map(Screen::name) {
         choices.push(Choice::Return(name));
     }
     choices.push(Choice::FirstRun);
-    choices.extend(context.home_entries.iter().map(Choice::Listed));
+    choices.extend(listed(context).iter().map(Choice::Listed));
     choices
 }
 
@@ -83,6 +115,17 @@ impl Home {
     /// Makes the entries be listed again before the next frame, for example to show new progress.
     pub(crate) fn mark_outdated(&mut self) {
         self.listed = None;
+    }
+
+    pub(crate) fn start_cluster(&mut self) {
+        self.showcase.get_or_insert_with(Showcase::new);
+    }
+
+    /// Keeps the cluster running, because the user is still there.
+    pub(crate) fn wake(&mut self) {
+        if let Some(showcase) = &mut self.showcase {
+            showcase.wake();
+        }
     }
 
     /// Returns whether one of the lists is open.
@@ -104,14 +147,14 @@ pub(super) fn selected(home: &Home, entries: &[Entry<'_>]) -> usize {
 }
 
 /// Returns the selected entry's name and description.
-pub(super) fn selected_description(home: &Home, context: &Context<'_>) -> String {
+fn selected_description(home: &Home, context: &Context<'_>) -> String {
     let entries = entries(context);
     let Entry { name, description: about, .. } = &entries[selected(home, &entries)];
     format!("{}: {about}", name.trim())
 }
 
 /// Lists the keys of the page that is shown, most useful first.
-pub(super) fn offers(home: &Home, context: &Context<'_>) -> Vec<Offer> {
+fn offers(home: &Home, context: &Context<'_>) -> Vec<Offer> {
     let mut offers = vec![
         Offer::new(&UP_DOWN, "choose", "Chooses an entry."),
         Offer::new(&[Command::Open], "open", "Opens the entry."),
@@ -123,7 +166,7 @@ pub(super) fn offers(home: &Home, context: &Context<'_>) -> Vec<Offer> {
 }
 
 /// Lists the keys that the help shows for the home screen.
-pub(super) fn help_offers() -> Vec<Offer> {
+fn help_offers() -> Vec<Offer> {
     vec![
         Offer::new(&UP_DOWN, "choose", "Chooses an entry."),
         Offer::new(&[Command::Open], "open", "Opens the entry."),
@@ -133,7 +176,7 @@ pub(super) fn help_offers() -> Vec<Offer> {
 }
 
 /// Returns the index of the entry that opens the current list, or `None` on the top page.
-pub(super) fn parent(home: &Home, entries: &[Entry<'_>]) -> Option<usize> {
+fn parent(home: &Home, entries: &[Entry<'_>]) -> Option<usize> {
     match entries[selected(home, entries)].page {
         Page::Exercises(lesson) => entries.iter().position(|entry| entry.lesson == Some(lesson)),
         page => entries.iter().position(|entry| entry.target == Target::Page(page)),
@@ -160,13 +203,13 @@ fn selection_rank(entry: &Entry<'_>) -> u8 {
 }
 
 /// Returns the index of the selected lesson's first exercise, if it has any.
-pub(super) fn exercises(home: &Home, entries: &[Entry<'_>]) -> Option<usize> {
+fn exercises(home: &Home, entries: &[Entry<'_>]) -> Option<usize> {
     let lesson = entries[selected(home, entries)].lesson?;
     initial_selection(Page::Exercises(lesson), entries)
 }
 
 /// Returns the entry `offset` rows below the selected one, or above it if `offset` is negative.
-pub(super) fn neighbour(home: &Home, entries: &[Entry<'_>], offset: isize) -> usize {
+fn neighbour(home: &Home, entries: &[Entry<'_>], offset: isize) -> usize {
     let selected = selected(home, entries);
     let page = entries[selected].page;
     let indices: Vec<usize> = on_page(entries, page).map(|(index, _)| index).collect();
@@ -183,14 +226,7 @@ fn on_page<'e, 'a>(
 }
 
 /// Draws the page that contains the selected entry.
-pub(super) fn draw(
-    home: &Home,
-    showcase: Option<&Showcase>,
-    context: &Context<'_>,
-    screen: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) {
+fn draw(home: &Home, context: &Context<'_>, screen: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
     let width = Constraint::Length(screen.width.saturating_sub(2).min(WIDTH_MAX));
     let height = Constraint::Length(screen.height.min(HEIGHT_MAX));
     let area = screen.centered(width, height);
@@ -200,7 +236,9 @@ pub(super) fn draw(
     let entries = if home.is_in_list() { entries(context) } else { entries::top(context) };
     let selected = selected(home, &entries);
     let page = match entries[selected].page {
-        Page::Top => return front::draw(&entries, selected, showcase, context, canvas, drawn),
+        Page::Top => {
+            return front::draw(&entries, selected, home.showcase.as_ref(), context, canvas, drawn);
+        }
         // A lesson's exercises are shown on the course's page.
         Page::Exercises(_) => Page::Course,
         page => page,

@@ -2,8 +2,19 @@
 
 use super::Choice;
 use super::entries::{Entry, Page, Target, entries};
-use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
-use crate::tui::screen_context::{Context, SearchEntry};
+use crate::tui::screen::Context;
+use crate::tui::screen::startup_options::{EntryKind, HomeEntry};
+
+/// An entry of the home screen, as the search shows it.
+#[derive(Clone, Debug)]
+pub(crate) struct SearchEntry {
+    /// Its index among the home screen's entries.
+    pub index: usize,
+    /// What sort of entry it is, such as `outage` or `talk`.
+    pub kind: &'static str,
+    pub name: String,
+    pub description: String,
+}
 
 /// Lists the entries that the search would not already find as a command, a term or a file.
 pub(crate) fn all(context: &Context<'_>) -> Vec<SearchEntry> {

@@ -6,9 +6,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::tui::lab::Lab;
+use crate::tui::lab::drawing::with_run_view;
 use crate::tui::overview::cluster;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::screen_context::{Context, with_run_view};
+use crate::tui::screen::Context;
 
 /// The scenario has no clients, so that the eye can follow each heartbeat.
 const SCENARIO: &str = r#"Scenario(
@@ -64,7 +65,7 @@ impl Showcase {
 
     /// Advances the run by `real_us` of real time, or until `out_of_time` says that a frame is due.
     pub(crate) fn play(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
-        self.lab.tick(real_us, out_of_time);
+        self.lab.pass_time(real_us, out_of_time);
         self.awake_us = self.awake_us.saturating_sub(real_us.max(TICK_US_MIN));
         if self.awake_us == 0 {
             self.lab.run.running = false;
@@ -75,7 +76,7 @@ impl Showcase {
         // Reset the node names to `n1`, `n2` and so on. The theme holds those of the user's open
         // run, which may be service names such as `db`.
         let theme = &context.theme.clone().with_names(Names::default());
-        with_run_view(&Context { theme, ..*context }, &self.lab, |run, options| {
+        with_run_view(&context.with_theme(theme), &self.lab, |run, options| {
             cluster::draw_roles(&RunSummary::read(&run), options, area, buf);
         });
     }

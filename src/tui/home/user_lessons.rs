@@ -6,7 +6,7 @@
 use faultlab_course::lessons::{LessonFile, read_lesson};
 use faultlab_lab::Report;
 
-use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry, UserLessonFile};
+use crate::tui::screen::startup_options::{EntryKind, HomeEntry, UserLessonFile};
 
 /// A lesson loaded from one of the user's files.
 #[derive(Clone, Debug)]

@@ -4,7 +4,8 @@
 //! a menu of *what-ifs*, each of which reruns the outage with a change. An action goes to the first
 //! of these that takes it: the story, the menu, the pages, and the playback controls.
 //!
-//! The view reuses the lab's actions. `Open` is Enter, `Run` plays or pauses, and `Class` is a
+//! A handler returns `None` to leave the action to its definition. The view reuses the lab's actions.
+//! `Open` is Enter, `Run` plays or pauses, and `Class` is a
 //! digit key, which normally injects a fault. In the menu, `Run` and `Class` tick an entry.
 
 use std::collections::BTreeSet;
@@ -13,34 +14,20 @@ use faultlab_lab::Names;
 use faultlab_lab::session::service_samples::PERIOD;
 use faultlab_sim::{Instant, Span};
 
-use super::screen_layout::{View, shown_player};
-use super::text_pages;
+use super::player::{Page, SeekTarget, WhatIfMenu};
+use super::screen_layout::View;
+use super::{IncidentPlayer, text_pages};
 use crate::tui::input::command::{Arrow, Command};
 use crate::tui::lab::Lab;
-use crate::tui::lab::incident_player::{IncidentPlayer, Page, SeekTarget, WhatIfMenu};
+use crate::tui::lab::comparison::keys::direction_of;
+use crate::tui::screen::{Host, Request, say};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::scroll::{self, PAGE_ROWS};
 use crate::tui::widgets::theme::Theme;
 
-/// Whether the incident view handled a user action.
-pub(in crate::tui) enum Handled {
-    /// The incident view ignored the action, so the caller should handle it as usual.
-    No,
-    /// The incident view handled the action, and may have a message for the user.
-    Yes(Option<String>),
-    /// The caller should open the run with the what-ifs of these indices.
-    ChoseWhatIfs(Vec<usize>),
-}
-
-impl Handled {
-    fn with_message(message: &str) -> Handled {
-        Handled::Yes(Some(message.to_owned()))
-    }
-}
-
 /// The story can play from stored measurements, ahead of the live simulation. This message refuses
 /// an action that needs the simulation while it lags behind.
-pub(in crate::tui) const BEHIND: &str =
+pub(super) const BEHIND: &str =
     "The simulation has yet to reach this minute. Try again in a few seconds.";
 
 /// Returns whether an action needs the run itself, and not only its stored measurements.
@@ -50,7 +37,7 @@ const fn needs_session(action: Command) -> bool {
 }
 
 /// What the view shows at the moment of an action.
-struct Snapshot {
+pub(super) struct Snapshot {
     page: Page,
     /// The indices of the listed steps (the outage's events), in chronological order.
     steps: Vec<usize>,
@@ -61,7 +48,7 @@ struct Snapshot {
 }
 
 impl Snapshot {
-    fn of(view: &View<'_>, theme: &Theme, (width, height): (u16, u16)) -> Snapshot {
+    pub(super) fn of(view: &View<'_>, theme: &Theme, (width, height): (u16, u16)) -> Snapshot {
         // The page has a margin of one column on each side, and three rows are not available to it.
         let rows = text_pages::rows(view, theme, width.saturating_sub(2)).len();
         // A page that just fits needs no hint about scrolling, which leaves it one more row.
@@ -77,41 +64,53 @@ impl Snapshot {
     }
 }
 
-/// Applies an action to the incident view, if that view is shown.
-pub(in crate::tui) fn handle_action(
+/// Gives a command to the incident that a talk or an exercise shows, if it shows one.
+pub(crate) fn handle_beneath(command: Command, host: &mut Host<'_>) -> Option<Vec<Request>> {
+    let context = host.context();
+    let view = View::of(super::shown(&context)?, context.lab()?);
+    let snapshot = Snapshot::of(&view, context.theme, context.size);
+    let (Some(player), Some(lab)) = host.get_both() else { return None };
+    handle_action(player, lab, &snapshot, command)
+}
+
+/// Applies an action to the incident view.
+pub(super) fn handle_action(
+    player: &mut IncidentPlayer,
     lab: &mut Lab,
-    theme: &Theme,
-    size: (u16, u16),
+    snapshot: &Snapshot,
     action: Command,
-) -> Handled {
-    if let Some(player) = lab.incident.shown_mut() {
-        player.is_share_pending = false;
-    }
-    let Some(player) = shown_player(lab) else { return Handled::No };
-    let snapshot = Snapshot::of(&View::of(player, lab), theme, size);
+) -> Option<Vec<Request>> {
+    player.is_share_pending = false;
 
     // A clicker sends the paging keys. They work even if a step is selected, as Enter explains
     // that.
     let is_page_closed = matches!(player.page, Page::Cascade | Page::Chart);
     let has_story = lab.user_controls_time() && is_page_closed;
     match action {
-        Command::Open if lab.is_telling_story() => return continue_story(lab, &snapshot),
-        Command::Page(Arrow::Down) if has_story => return continue_story(lab, &snapshot),
+        Command::Open if player.is_telling_story(lab) => {
+            return Some(continue_story(player, lab, snapshot));
+        }
+        Command::Page(Arrow::Down) if has_story => {
+            return Some(continue_story(player, lab, snapshot));
+        }
         Command::Page(Arrow::Up) if has_story && player.scroll == 0 => {
-            start_seek(lab, SeekTarget::PreviousStep);
-            return Handled::Yes(None);
+            player.start_seek(lab, SeekTarget::PreviousStep);
+            return Some(Vec::new());
+        }
+        _ if let (Some(dial), Some(direction)) = (&player.dial, direction_of(action)) => {
+            return Some(player.nudge(lab, dial, direction));
         }
         _ => {}
     }
     if player.page == Page::WhatIfs && is_menu_action(action) {
-        return handle_menu_action(lab, action);
+        return Some(handle_menu_action(player, lab, action));
     }
-    if let Some(reason) = refusal(lab, player, &snapshot, action) {
-        return Handled::with_message(reason);
+    if let Some(reason) = refusal(lab, player, snapshot, action) {
+        return Some(say(reason));
     }
-    match handle_page_action(lab, &snapshot, action) {
-        Handled::No if !lab.is_in_exercise() => handle_playback_action(lab, &snapshot, action),
-        handled => handled,
+    match handle_page_action(player, lab, snapshot, action) {
+        None if !lab.is_tutored() => handle_playback_action(player, lab, snapshot, action),
+        requests => requests,
     }
 }
 
@@ -122,7 +121,7 @@ fn refusal(
     snapshot: &Snapshot,
     action: Command,
 ) -> Option<&'static str> {
-    let is_led_by_lesson = lab.controlling_exercise().is_some();
+    let is_led_by_lesson = lab.is_led();
     match action {
         Command::Why | Command::Observe | Command::Details | Command::Compare
             if is_led_by_lesson =>
@@ -140,17 +139,25 @@ fn refusal(
 }
 
 /// Handles an action that opens, closes or scrolls a page, or changes what is selected.
-fn handle_page_action(lab: &mut Lab, snapshot: &Snapshot, action: Command) -> Handled {
-    let is_led_by_lesson = lab.controlling_exercise().is_some();
+fn handle_page_action(
+    player: &mut IncidentPlayer,
+    lab: &mut Lab,
+    snapshot: &Snapshot,
+    action: Command,
+) -> Option<Vec<Request>> {
+    let is_led_by_lesson = lab.is_led();
     let user_controls_time = lab.user_controls_time();
-    let Some(player) = lab.incident.shown_mut() else { return Handled::No };
     match action {
-        Command::Why | Command::Open if !is_led_by_lesson => toggle_page(lab, Page::Explanation),
+        Command::Why | Command::Open if !is_led_by_lesson => {
+            toggle_page(player, lab, Page::Explanation)
+        }
         // An outage's fixes are its what-ifs.
-        Command::Compare | Command::Remedy if !is_led_by_lesson => toggle_page(lab, Page::WhatIfs),
-        Command::Observe => toggle_page(lab, Page::ExternalAccount),
-        Command::Details => toggle_page(lab, Page::Sources),
-        Command::Picture | Command::Zoom => toggle_page(lab, Page::Chart),
+        Command::Compare | Command::Remedy if !is_led_by_lesson => {
+            toggle_page(player, lab, Page::WhatIfs)
+        }
+        Command::Observe => toggle_page(player, lab, Page::ExternalAccount),
+        Command::Details => toggle_page(player, lab, Page::Sources),
+        Command::Picture | Command::Zoom => toggle_page(player, lab, Page::Chart),
 
         // `Back` undoes one thing at a time: the open page, then the selection.
         Command::Back if player.page != Page::Cascade => player.open(Page::Cascade),
@@ -164,69 +171,66 @@ fn handle_page_action(lab: &mut Lab, snapshot: &Snapshot, action: Command) -> Ha
             _ => move_selection(player, snapshot, direction),
         },
         Command::NextPane | Command::PreviousPane => {
-            return Handled::Yes(cycle_target(lab, action));
+            return Some(cycle_target(lab, action).map_or_default(say));
         }
-        _ => return Handled::No,
+        _ => return None,
     }
-    Handled::Yes(None)
+    Some(Vec::new())
 }
 
 /// Handles an action that moves through time, and prepares for one that the lab will handle.
-fn handle_playback_action(lab: &mut Lab, snapshot: &Snapshot, action: Command) -> Handled {
-    if let Some(target) = seek_target(lab, action) {
-        start_seek(lab, target);
-        return Handled::Yes(None);
+fn handle_playback_action(
+    player: &mut IncidentPlayer,
+    lab: &mut Lab,
+    snapshot: &Snapshot,
+    action: Command,
+) -> Option<Vec<Request>> {
+    if let Some(target) = seek_target(player, lab, action) {
+        player.start_seek(lab, target);
+        return Some(Vec::new());
     }
     match action {
-        Command::Run if snapshot.is_over => {
-            Handled::with_message("The day is over. Press r to restart.")
-        }
+        Command::Run if snapshot.is_over => Some(say("The day is over. Press r to restart.")),
         Command::Run => {
-            if let Some(player) = lab.incident.shown_mut() {
-                player.selected = None;
-            }
-            Handled::No
+            player.selected = None;
+            None
         }
         // The lab will make one of the incident's repairs, so skip the catch-up below.
-        Command::Heal | Command::HealAll if lab.heals_by_repair() => Handled::No,
+        Command::Heal | Command::HealAll if player.heals_by_repair(lab) => None,
         Command::Share => {
             lab.run.running = false;
-            if lab.catch_up_with_story() {
-                return Handled::No;
+            if player.catch_up_with_story(lab) {
+                return None;
             }
-            if let Some(player) = lab.incident.shown_mut() {
-                player.is_share_pending = true;
-            }
-            Handled::Yes(None)
+            player.is_share_pending = true;
+            Some(Vec::new())
         }
         _ if needs_session(action) => {
-            let has_caught_up = lab.catch_up_with_story();
-            if has_caught_up { Handled::No } else { Handled::with_message(BEHIND) }
+            let has_caught_up = player.catch_up_with_story(lab);
+            if has_caught_up { None } else { Some(say(BEHIND)) }
         }
-        _ => Handled::No,
+        _ => None,
     }
 }
 
 /// Goes to the story's next stop, or says that there is none. A stop that is too long for the
 /// screen is scrolled to its end first.
-fn continue_story(lab: &mut Lab, snapshot: &Snapshot) -> Handled {
-    let Some(player) = lab.incident.shown_mut() else { return Handled::No };
+fn continue_story(player: &mut IncidentPlayer, lab: &mut Lab, snapshot: &Snapshot) -> Vec<Request> {
     if player.scroll < snapshot.hidden_rows {
         scroll_page(player, snapshot, Arrow::Down, PAGE_ROWS);
     } else if snapshot.page == Page::Summary {
         let has_what_ifs = !player.incident.what_ifs.is_empty();
         let offer = if has_what_ifs { "= for a what-if" } else { "r to restart" };
-        return Handled::with_message(&format!("This is the end of the story. Press {offer}."));
+        return say(format!("This is the end of the story. Press {offer}."));
     } else {
-        start_seek(lab, SeekTarget::NextStep);
+        player.start_seek(lab, SeekTarget::NextStep);
     }
-    Handled::Yes(None)
+    Vec::new()
 }
 
 /// Opens a page of the incident view, or closes it if it is already open. Outside lessons and
 /// talks, any page but the chart pauses the replay.
-fn toggle_page(lab: &mut Lab, page: Page) {
-    let Some(player) = lab.incident.shown_mut() else { return };
+fn toggle_page(player: &mut IncidentPlayer, lab: &mut Lab, page: Page) {
     player.open(if player.page == page { Page::Cascade } else { page });
     if lab.user_controls_time() && page != Page::Chart {
         lab.run.running = false;
@@ -256,8 +260,7 @@ const fn is_menu_action(action: Command) -> bool {
 }
 
 /// Handles an action in the menu of what-ifs.
-fn handle_menu_action(lab: &mut Lab, action: Command) -> Handled {
-    let Some(player) = lab.incident.shown_mut() else { return Handled::No };
+fn handle_menu_action(player: &mut IncidentPlayer, lab: &Lab, action: Command) -> Vec<Request> {
     let WhatIfMenu { cursor, ticked, .. } = &mut player.menu;
     let count = player.incident.what_ifs.len();
     match action {
@@ -270,10 +273,10 @@ fn handle_menu_action(lab: &mut Lab, action: Command) -> Handled {
                 toggle_tick(ticked, index);
             }
         }
-        Command::Open => return Handled::ChoseWhatIfs(chosen_what_ifs(&player.menu)),
+        Command::Open => return player.open_what_ifs(lab, &chosen_what_ifs(&player.menu)),
         _ => {}
     }
-    Handled::Yes(None)
+    Vec::new()
 }
 
 fn toggle_tick(ticked: &mut BTreeSet<usize>, index: usize) {
@@ -312,9 +315,9 @@ fn cycle_target(lab: &mut Lab, action: Command) -> Option<String> {
 }
 
 /// Returns where an action goes on the incident's timeline, such as to its next event.
-fn seek_target(lab: &Lab, action: Command) -> Option<SeekTarget> {
-    let last = lab.incident.shown()?.incident.last_sample();
-    let now = lab.shown_sample();
+fn seek_target(player: &IncidentPlayer, lab: &Lab, action: Command) -> Option<SeekTarget> {
+    let last = player.incident.last_sample();
+    let now = player.shown_sample(lab);
     match action {
         Command::NextMilestone | Command::Move(Arrow::Right) => Some(SeekTarget::NextStep),
         Command::PreviousMilestone | Command::Move(Arrow::Left) => Some(SeekTarget::PreviousStep),
@@ -326,26 +329,21 @@ fn seek_target(lab: &Lab, action: Command) -> Option<SeekTarget> {
     }
 }
 
-fn start_seek(lab: &mut Lab, target: SeekTarget) {
-    lab.run.running = false;
-    if let Some(player) = lab.incident.shown_mut() {
-        player.pending_seek = Some(target);
-    }
-    lab.complete_seek();
-}
-
 /// Jumps to a typed UTC time. A duration since the start, such as `320s`, works too.
-pub(in crate::tui) fn go_to(lab: &mut Lab, typed: &str) -> Result<(), String> {
-    let Some(player) = lab.incident.shown() else { return Ok(()) };
+pub(in crate::tui) fn go_to(
+    player: &mut IncidentPlayer,
+    lab: &mut Lab,
+    typed: &str,
+) -> Result<(), String> {
     let incident = player.incident;
     let at = match (incident.parse_instant(typed), Span::parse(typed)) {
         (Ok(at), _) => at,
         (Err(_), Ok(since_start)) => Instant(since_start.0).min(incident.end()),
         (Err(time_error), Err(_)) => return Err(time_error),
     };
-    if lab.is_in_exercise() && at > lab.session().frontier().at {
+    if lab.is_tutored() && at > lab.session().frontier().at {
         return Err("The lesson has not got there yet.".to_owned());
     }
-    start_seek(lab, SeekTarget::Sample((at.0 / PERIOD.0) as usize));
+    player.start_seek(lab, SeekTarget::Sample((at.0 / PERIOD.0) as usize));
     Ok(())
 }

@@ -16,22 +16,19 @@
 
 use std::collections::BTreeSet;
 
+use faultlab_course::lessons::tutor::incident_steps::Visibility;
+use faultlab_lab::Session;
+use faultlab_lab::incidents::{Incident, IncidentRun, Occurrence, Tone};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
 use super::banner::{self, Banner};
-#[cfg(feature = "terminal")]
-use super::map::Map;
-use faultlab_course::lessons::tutor::incident_steps::Visibility;
-use faultlab_lab::Session;
-use faultlab_lab::incidents::{Incident, IncidentRun, Occurrence, Tone};
-
+use super::player::Page;
 use super::system_diagram::SystemDiagram;
 use super::user_faults::{self, UserFault};
-use super::{chart, failure_cascade, story_page, text_pages};
+use super::{IncidentPlayer, chart, failure_cascade, story_page, text_pages};
 use crate::tui::input::command::{Command, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
-use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 use crate::tui::overview::Controls;
 use crate::tui::overview::talk_slides::Page as TalkPage;
 use crate::tui::overview::talk_slides::caption::ROWS_MAX as CARD_ROWS;
@@ -41,6 +38,9 @@ use crate::tui::widgets::scroll;
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
+
+#[cfg(feature = "terminal")]
+use super::map::Map;
 
 /// Minimum height of the incident view, in rows.
 pub(in crate::tui) const ROWS_MIN: u16 = 8;
@@ -104,7 +104,7 @@ impl<'a> View<'a> {
     pub(crate) fn of(player: &'a IncidentPlayer, lab: &'a Lab) -> View<'a> {
         let incident = player.incident;
         let known_run = player.known_run(lab.session());
-        let now = lab.shown_sample().min(known_run.current_sample());
+        let now = player.shown_sample(lab).min(known_run.current_sample());
 
         let mut step_times = BTreeSet::new();
         if known_run.is_over() {
@@ -119,7 +119,7 @@ impl<'a> View<'a> {
             baseline = Some(Baseline { change, run: actual_run.until(now) });
         }
 
-        let user_faults = user_faults::list(lab);
+        let user_faults = user_faults::list(&lab.run);
         // The story reveals steps one at a time. Otherwise, every step that has occurred is shown.
         let is_story = lab.user_controls_time() && user_faults.is_empty();
         let steps_told = if is_story { player.playhead.steps_told } else { usize::MAX };
@@ -127,7 +127,7 @@ impl<'a> View<'a> {
             incident,
             player,
             lab,
-            page: lab.incident_page(player),
+            page: player.shown_page(lab),
             measurements: known_run.told_up_to(steps_told).until(now),
             baseline,
             user_faults,
@@ -151,7 +151,7 @@ impl<'a> View<'a> {
     /// about an event hides it or its labels, so as not to give the answer away.
     pub(crate) fn visibility(&self, step: usize) -> Visibility {
         let id = &self.incident.step(step).id;
-        self.lab.exercise.as_deref().map_or(Visibility::Shown, |exercise| exercise.visibility(id))
+        self.player.withheld_steps.get(id.as_str()).copied().unwrap_or(Visibility::Shown)
     }
 
     /// Lists the incident's visible events in chronological order.
@@ -191,26 +191,8 @@ pub(super) const fn tone_style(tone: Tone) -> StyleRole {
     }
 }
 
-/// Returns whether a run is shown in the incident view. It is not while a lesson step shows runs
-/// side by side.
-pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
-    shown_player(lab).is_some()
-}
-
-/// Returns the state of the incident view, if the run is shown in that view.
-pub(super) fn shown_player(lab: &Lab) -> Option<&IncidentPlayer> {
-    let is_side_by_side =
-        lab.exercise.as_deref().is_some_and(|exercise| exercise.beside().is_some());
-    if is_side_by_side {
-        return None;
-    }
-    lab.incident.shown().filter(|player| player.incident.can_measure(lab.session().scenario()))
-}
-
-/// Returns the incident's current status headline, or `None` if the run is not shown in the
-/// incident view.
-pub(in crate::tui) fn headline(lab: &Lab) -> Option<String> {
-    let player = shown_player(lab)?;
+/// Returns the incident's current status headline, if it has one.
+pub(in crate::tui) fn headline(player: &IncidentPlayer, lab: &Lab) -> Option<String> {
     let run = View::of(player, lab).measurements;
     let headline = run.case(&run.incident.headlines)?;
     Some(run.fill_template(&headline.says))
@@ -225,26 +207,32 @@ pub(crate) fn draw_still(
     buf: &mut Buffer,
 ) {
     let mut lab = Lab::new(session, String::new());
-    lab.show_as_incident(incident);
+    lab.run.running = false;
+    let player = IncidentPlayer::telling_as(incident, &mut lab);
     let keymap = crate::tui::input::keymap::Keymap::default();
     let controls =
         Controls { keys: Vec::new(), ..crate::tui::lab::build_control_hints::of_picture(&keymap) };
     buf.set_style(buf.area, theme.style(StyleRole::Text));
-    draw(&lab, &controls, theme, buf.area, buf);
+    draw(&player, &lab, &controls, theme, buf.area, buf);
 }
 
 /// Draws only the incident's system diagram, at the top of the buffer.
 #[cfg(feature = "terminal")]
-pub(crate) fn draw_system_diagram(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
-    let Some(player) = lab.incident.shown() else { return };
+pub(crate) fn draw_system_diagram(
+    player: &IncidentPlayer,
+    lab: &Lab,
+    theme: &Theme,
+    buf: &mut Buffer,
+) {
     let trip_us = if lab.user_controls_time() { player.trip_us } else { None };
     let run = View::of(player, lab).measurements;
     Map { trip_us, ..Map::of(&run) }.draw(theme, buf.area, buf);
 }
 
-/// Draws the incident view. Returns `false` without drawing if the run has no incident or a talk
-/// shows one of its own slides instead.
+/// Draws the incident view. Returns `false` without drawing if a talk shows one
+/// of its own slides instead.
 pub(in crate::tui) fn draw(
+    player: &IncidentPlayer,
     lab: &Lab,
     controls: &Controls<'_>,
     theme: &Theme,
@@ -256,7 +244,6 @@ pub(in crate::tui) fn draw(
     if talk_page.is_some_and(|page| *page != TalkPage::Question) {
         return false;
     }
-    let Some(player) = lab.incident.shown() else { return false };
     let view =
         View { hides_status: talk_page.is_some() && !lab.run.running, ..View::of(player, lab) };
 
@@ -285,7 +272,7 @@ pub(in crate::tui) fn draw(
     } else {
         // Size the banner as if the bottom of the screen always took `reserved` rows. The banner
         // then keeps its size when a talk's caption or a notice changes length.
-        let reserved = if lab.is_in_talk() { CARD_ROWS as u16 + 1 } else { key_rows };
+        let reserved = if lab.is_excerpt() { CARD_ROWS as u16 + 1 } else { key_rows };
         let steady_height = below_header.height.saturating_sub(reserved);
         Layout { view: &view, theme, width: body.width }.draw(steady_height, body, buf);
     }
@@ -427,7 +414,7 @@ impl<'a> Layout<'a> {
         let Layout { view, theme, width } = *self;
         let diagram = SystemDiagram::of_view(view, theme, width);
         let steps = view.incident.cascade.iter().filter(|step| !step.only_in_what_ifs).count();
-        let caption_rows = if view.lab.is_in_talk() { 0 } else { CAPTION_ROWS };
+        let caption_rows = if view.lab.is_excerpt() { 0 } else { CAPTION_ROWS };
         // The banner may grow into the rows that the diagram, the full cascade and the caption
         // leave free, less a margin of two.
         let spare =

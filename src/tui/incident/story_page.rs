@@ -13,13 +13,13 @@ use ratatui::layout::{Rect, Size};
 
 use super::banner::Banner;
 use super::cascade_tree::{CascadeTree, Margin};
-use super::conclusions::TEXT_COLUMNS_MAX;
+use super::conclusions::{self, TEXT_COLUMNS_MAX};
 use super::failure_cascade::role_style;
 use super::map::Map;
+use super::player::Page;
 use super::screen_layout::{View, skip_rows, take_rows};
 use super::system_diagram::Highlight;
-use super::{chart, conclusions, text_pages};
-use crate::tui::lab::incident_player::Page;
+use super::{chart, text_pages};
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};

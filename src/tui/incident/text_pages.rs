@@ -9,9 +9,10 @@ use faultlab_support::english;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
+use super::IncidentPlayer;
 use super::failure_cascade::{details, role_style};
+use super::player::{Page, WhatIfMenu};
 use super::screen_layout::{View, section_heading};
-use crate::tui::lab::incident_player::{IncidentPlayer, Page, WhatIfMenu};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, clip, first_fit, padded};
 use crate::tui::widgets::theme::{StyleRole, Theme};

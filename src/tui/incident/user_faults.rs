@@ -5,7 +5,7 @@ use faultlab_lab::text::fault_descriptions;
 use faultlab_lab::{FaultStatus, Names, Origin};
 use faultlab_sim::Address;
 
-use crate::tui::lab::Lab;
+use crate::tui::lab::Run;
 
 pub(super) struct UserFault {
     /// The sample after which it was injected.
@@ -19,10 +19,10 @@ pub(super) struct UserFault {
 }
 
 /// Lists the faults that the user injected (`Origin::User`), including those that are healed.
-pub(super) fn list(lab: &Lab) -> Vec<UserFault> {
-    let session = lab.session();
+pub(super) fn list(run: &Run) -> Vec<UserFault> {
+    let session = &run.session;
     let mut user_faults = Vec::new();
-    for (fault, status) in &lab.run.faults {
+    for (fault, status) in &run.faults {
         if fault.origin != Origin::User {
             continue;
         }

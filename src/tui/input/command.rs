@@ -3,6 +3,10 @@
 //! `app::commands` has each command's name, default keys, description and effect. A *common*
 //! command, such as `Glossary`, has the same key on every screen.
 
+use Scope::{Course, Debrief, Design, Lab, Manual, Menu, OnCall, Table, Taxonomy};
+
+use super::Key;
+
 /// A direction on the screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Arrow {
@@ -132,6 +136,9 @@ pub enum Command {
     OpenLab,
     Glossary,
     Former(Former),
+    /// A key that the top screen takes as it is: for a text field, or because the screen shows it
+    /// beside a choice.
+    Typed(Key),
 
     // Lessons and reference pages.
     Hint,
@@ -203,6 +210,10 @@ pub enum TalkAction {
     Results,
     /// Lets the speaker experiment: keys control the run as they do outside a talk.
     Experiment,
+    /// Begins the count of the votes with this digit.
+    Count(char),
+    /// Reminds the speaker how to count votes, after a key that looks like an answer.
+    Remind,
 }
 
 /// The help section that lists an action.
@@ -247,12 +258,13 @@ pub enum Former {
 pub(crate) enum Scope {
     /// The home screen, and every screen that shows a run.
     Lab,
-    /// A talk. It gets each key first, and passes those that it does not use on to the lab.
+    /// A talk. Its keys hide those of other screens while it has a use for them.
     Talk,
-    /// An exercise. Like a talk, it gets each key before the lab does.
+    /// An exercise. Its keys hide the lab's while it has a use for them.
     Exercise,
     /// A lesson of the course, which has a screen of its own.
     Course,
+    /// A menu, or any other screen that has only the keys of every screen.
     Menu,
     Taxonomy,
     /// The other full-screen pages: the tables, the lattice and the mechanisms.
@@ -264,8 +276,6 @@ pub(crate) enum Scope {
     /// A run whose clock is stopped.
     Manual,
 }
-
-use Scope::{Course, Debrief, Design, Lab, Manual, Menu, OnCall, Table, Taxonomy};
 
 pub(crate) const EVERY_SCREEN: &[Scope] =
     &[Lab, Manual, Course, Menu, Taxonomy, Table, OnCall, Debrief, Design];

@@ -103,7 +103,7 @@ fn are_nodes_silent(scene: &WorldSnapshot) -> bool {
 pub(super) fn is_starting_up(lab: &Lab) -> bool {
     let has_served = || lab.run.session.oracles().truth().history().recent().next().is_some();
     let is_early = lab.run.snapshot.now < STARTUP_END && lab.run.snapshot.clients > 0;
-    is_early && lab.run.faults.is_empty() && !lab.is_in_exercise() && !has_served()
+    is_early && lab.run.faults.is_empty() && !lab.is_tutored() && !has_served()
 }
 
 impl Lab {
@@ -122,11 +122,12 @@ impl Lab {
 
 #[cfg(test)]
 mod tests {
+    use crate::tui::lab::guidance::NoGuide;
     use faultlab_lab::Session;
     use faultlab_protocols::faults::classes::crash_stop;
 
     use super::*;
-    use crate::tui::screen_context::startup_options::first_run;
+    use crate::tui::screen::startup_options::first_run;
 
     #[test]
     fn time_is_slow_around_a_fault_and_an_election_and_hurries_between_them() {
@@ -137,7 +138,7 @@ mod tests {
         };
         go(&mut lab, 1_000);
         assert_eq!(read(&lab), RecommendedSpeed::Steady);
-        lab.inject(&crash_stop::HALTING);
+        lab.inject(&crash_stop::HALTING, &mut NoGuide);
         lab.refresh();
         assert_eq!(read(&lab), RecommendedSpeed::Slow("a fault"));
         let (mut seen, mut slow) = (Vec::new(), 0);

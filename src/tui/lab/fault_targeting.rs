@@ -18,6 +18,7 @@ use faultlab_protocols::faults::{self, Class, FaultSpec, Target, TargetKind, Var
 use faultlab_sim::model::work_queue::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDING};
 use faultlab_sim::{Address, Domain, EventKind, Span};
 
+use super::guidance::Guide;
 use super::{Lab, new_branch_message};
 use crate::tui::views::RECORDS_READ_MAX;
 use crate::tui::views::view_inputs::Selection;
@@ -69,7 +70,7 @@ impl Lab {
 
     /// Returns whether an exercise says which node to select. A task leaves that to the user.
     fn is_target_prescribed(&self) -> bool {
-        self.is_in_exercise() && self.attempt().is_none()
+        self.is_tutored() && self.goal().is_none()
     }
 
     /// Returns the target of a gray fault. Such a fault acts only on client requests, so prefer a
@@ -218,7 +219,7 @@ impl Lab {
 
     /// Injects a fault into the current target. Returns a message for the user if the fault was
     /// refused, is latent or had a side effect.
-    pub fn inject(&mut self, variant: &Variant) -> Option<String> {
+    pub fn inject(&mut self, variant: &Variant, guide: &mut dyn Guide) -> Option<String> {
         if self.run.session.scenario().nodes == 1
             && variant.target_kinds.contains(&TargetKind::Link)
         {
@@ -249,9 +250,9 @@ impl Lab {
         let mut limit_branch = None;
         if self.needs_capacity_limit(&fault) {
             let switch = CAPACITY_LIMIT.to_owned();
-            limit_branch = self.apply(RunCommand::Set { switch, on: true });
+            limit_branch = self.apply(RunCommand::Set { switch, on: true }, guide);
         }
-        let fault_branch = self.apply(RunCommand::Inject { fault, heal_after: None });
+        let fault_branch = self.apply(RunCommand::Inject { fault, heal_after: None }, guide);
 
         match fault_branch.or(limit_branch) {
             Some(branch) => Some(new_branch_message(&branch)),
@@ -333,8 +334,7 @@ impl Lab {
     /// must not be changed.
     fn has_unlimited_capacity(&self) -> bool {
         let is_limited = self.run.snapshot.switches.iter().any(|(switch, _)| *switch == SHEDDING);
-        let in_lesson = self.controlling_exercise().is_some();
-        self.run.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson
+        self.run.session.scenario().has_unlimited_capacity() && !is_limited && !self.is_led()
     }
 
     /// Picks a target for a correlated fault: a running node that shares its failure domain with
@@ -363,6 +363,7 @@ impl Lab {
 
 #[cfg(test)]
 mod tests {
+    use crate::tui::lab::guidance::NoGuide;
     use faultlab_lab::scenario::builtin;
     use faultlab_lab::{Seek, Session, read_scenario};
     use faultlab_protocols::faults::classes::{correlated, crash_stop, gray, overload};
@@ -389,7 +390,7 @@ mod tests {
     }
 
     fn crash(lab: &mut Lab) {
-        assert_eq!(lab.inject(&crash_stop::HALTING), None);
+        assert_eq!(lab.inject(&crash_stop::HALTING, &mut NoGuide), None);
         lab.refresh();
     }
 
@@ -408,7 +409,8 @@ mod tests {
             let down = lab.run.snapshot.nodes.iter().filter(|node| node.is_crashed()).count();
             assert_eq!(down, 2, "{name}");
             lab.run.selection = aimed.map_or(Selection::Nothing, Selection::Member);
-            let notice = lab.inject(&crash_stop::HALTING).expect("the lab says why not");
+            let notice =
+                lab.inject(&crash_stop::HALTING, &mut NoGuide).expect("the lab says why not");
             assert!(notice.contains("has already crashed"), "{notice}");
         }
     }
@@ -423,7 +425,7 @@ mod tests {
         let idle = nodes.rfind(|node| !called.contains(node)).expect("an idle node");
         assert!(matches!(lab.target(), Target::Node(node) if called.contains(&node)));
         lab.run.selection = Selection::Member(idle);
-        assert_eq!(lab.inject(&gray::NODE), None);
+        assert_eq!(lab.inject(&gray::NODE, &mut NoGuide), None);
         lab.refresh();
         assert!(
             lab.status_line.text.contains("latent until a client sends"),
@@ -439,7 +441,7 @@ mod tests {
             let mut lab = opened(name);
             lab.run.session.advance_to(Instant(1_000_000), u64::MAX);
             lab.refresh();
-            let notice = lab.inject(&overload::SURGE);
+            let notice = lab.inject(&overload::SURGE, &mut NoGuide);
             assert_eq!(notice.is_some(), had_no_limit, "{name}: {notice:?}");
             lab.run.session.advance_to(Instant(2_000_000), u64::MAX);
             let counts =
@@ -460,7 +462,7 @@ mod tests {
             lab.run.session.advance_to(Instant(1_000_000), u64::MAX);
             lab.refresh();
             leaders.extend(lab.run.leader());
-            lab.inject(fault_keys::variants('7').next().expect("a default variant"));
+            lab.inject(fault_keys::variants('7').next().expect("a default variant"), &mut NoGuide);
             lab.refresh();
             let down = lab.run.snapshot.nodes.iter().filter(|node| node.is_crashed());
             assert_eq!(down.count(), 2, "seed {seed}");
@@ -483,7 +485,7 @@ mod tests {
     fn pressed(session: &Session, variant: &Variant) -> Result<Lab, String> {
         let mut lab = Lab::new(session.clone(), String::new());
         lab.refresh();
-        let notice = lab.inject(variant);
+        let notice = lab.inject(variant, &mut NoGuide);
         if lab.run.session.commands().is_empty() {
             return Err(notice.expect("a refusal has a reason"));
         }
@@ -583,7 +585,7 @@ mod tests {
 
     #[test]
     fn a_correlated_fault_says_so_if_its_domain_is_the_whole_cluster() {
-        let notice = opened("pbft-s7-lossy").inject(&correlated::ZONE);
+        let notice = opened("pbft-s7-lossy").inject(&correlated::ZONE, &mut NoGuide);
         assert_eq!(notice.as_deref(), Some("All nodes are in one zone, so all are affected."));
     }
 
@@ -592,7 +594,7 @@ mod tests {
         let mut lab = opened("steady");
         assert!(lab.run.session.advance_to(Instant(2_000_000), u64::MAX));
         lab.seek(Seek::Time(Instant(1_000_000)));
-        let notice = lab.inject(&crash_stop::HALTING).expect("a future has begun");
+        let notice = lab.inject(&crash_stop::HALTING, &mut NoGuide).expect("a future has begun");
         assert!(notice.contains("search for `switch branch`"), "{notice}");
     }
 
@@ -606,7 +608,7 @@ mod tests {
             lab.status_line.text
         );
         assert!(lab.run.session.advance_to(Instant(1_000_000), u64::MAX));
-        lab.heal_all();
+        lab.heal_all(|_| true, &mut NoGuide);
         lab.refresh();
         let healed = lab.status_line.text.split("F1 healed: crash n").nth(1);
         assert!(healed.is_some(), "{}", lab.status_line.text);

@@ -188,7 +188,7 @@ impl Lab {
     /// Stops playing shots, so that the clock can hurry. A shot of a request or a consensus
     /// instance is removed once the nodes have moved on, because it would contradict their
     /// displayed state.
-    pub(super) fn leave_shots(&mut self) {
+    pub(crate) fn leave_shots(&mut self) {
         let follower = &mut self.pacing.follower;
         if let Some(topic) = follower.focus.shot.as_ref().map(Shot::topic)
             && topic.is_short_lived()

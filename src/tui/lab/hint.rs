@@ -33,10 +33,6 @@ const REPAIR_US: u64 = 4_000_000;
 impl Lab {
     /// Returns the hint. With `None`, the footer makes its own suggestion from the run's state.
     pub(super) fn hint_step(&self, run: &Assessment<'_>) -> Option<TourStep> {
-        // The replay of a real outage suggests the outage's own repairs.
-        if let Some(offer) = self.repair_offer() {
-            return Some(TourStep::Repair(offer.ok().map(|offer| offer.repair)));
-        }
         let step = Situation::of(self, run).hint();
         let Some(advice) = self.activation_advice() else { return step };
 

@@ -1,16 +1,16 @@
 //! User commands on a run: injecting and healing faults, toggling switches and seeking.
 //!
-//! These commands also notify the current lesson, talk or comparison, so code outside `tui::lab`
-//! changes the run only through methods of `Lab`.
+//! A command also goes to the other run of a comparison, and through the run's `Guide`.
 
 use faultlab_course::lessons::meter::Meter;
 use faultlab_lab::assessment::FaultEffect;
-use faultlab_lab::{Fault, Kind, Origin, RunCommand, Seek, Session};
+use faultlab_lab::{Fault, Kind, RunCommand, Seek, Session};
 use faultlab_protocols::faults::{FaultSpec, Target};
 use faultlab_sim::{Address, CrashDurability, EventId, FaultId, Instant, Span};
 use faultlab_support::english;
 
 use super::Lab;
+use super::guidance::{Control, Guide, NoGuide};
 use super::waiting::Wait;
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
@@ -36,8 +36,8 @@ impl Lab {
 
     /// Applies a user command to the run. Returns the name of the new branch, if the command
     /// created one.
-    pub fn apply(&mut self, command: RunCommand) -> Option<String> {
-        self.take_over_from_talk(&command);
+    pub fn apply(&mut self, command: RunCommand, guide: &mut dyn Guide) -> Option<String> {
+        self.take_over_excerpt(&command);
         self.note_command(&command);
 
         // Read the state of the run before the command changes it.
@@ -45,23 +45,13 @@ impl Lab {
         let starts_branch = self.run.session.in_past();
         let saved_commands = if starts_branch { self.saved_commands() } else { Vec::new() };
         let outdates_comparison = self.outdates_comparison(&command);
-        // Setting a switch before any fault only prepares the run, and starts no attempt at a task.
-        let is_preparation =
-            matches!(command, RunCommand::Set { .. }) && self.run.faults.is_empty();
 
         if let Some(comparison) = self.comparison.as_deref_mut() {
             comparison.apply(&self.run.session, command.clone());
         }
-        if let Some(exercise) = self.exercise.as_deref_mut() {
-            self.run.running = exercise.apply(&mut self.run.session, command);
-        } else {
-            self.run.session.apply(command);
-        }
+        guide.apply(self, command);
         if outdates_comparison {
             self.restart_comparison();
-        }
-        if !is_preparation {
-            self.play_command();
         }
 
         // A command issued after rewinding starts a new branch of the run.
@@ -69,14 +59,14 @@ impl Lab {
             return None;
         }
         self.limit_saved_to_common_prefix(&saved_commands);
-        self.forget_old_branch(first_new_record);
-        let announces_branch = !self.is_in_talk() && self.incident.shown().is_none();
+        self.first_unlogged = first_new_record;
+        let announces_branch = !self.is_excerpt() && !self.is_retold();
         announces_branch.then(|| self.run.session.branch().to_owned())
     }
 
     /// Notes a command as an action of manual mode, or as the user's latest injection.
     fn note_command(&mut self, command: &RunCommand) {
-        let is_plain_lab = self.user_controls_time() && self.incident.shown().is_none();
+        let is_plain_lab = self.user_controls_time() && !self.is_retold();
         if self.is_in_manual_mode() || command.sentence().is_some() {
             self.add_undo_point();
         } else if is_plain_lab && matches!(command, RunCommand::Inject { .. }) {
@@ -97,14 +87,6 @@ impl Lab {
         let is_correlated =
             matches!(command, RunCommand::Inject { fault: FaultSpec::Correlated { .. }, .. });
         has_later_commands || is_correlated
-    }
-
-    /// Resumes logging from the start of a new branch, and discards the explanations of later
-    /// events, which belong to the old branch.
-    fn forget_old_branch(&mut self, first_new_record: EventId) {
-        self.first_unlogged = first_new_record;
-        self.analysis = None;
-        self.explanations.retain(|chain| chain.finding.event < first_new_record);
     }
 
     /// Lists the faults that [`Lab::heal`] would heal.
@@ -141,12 +123,12 @@ impl Lab {
 
     /// Heals the faults of the selected node or link, or the latest fault if nothing is selected.
     /// Returns a message for the user, if any.
-    pub(crate) fn heal(&mut self) -> Option<String> {
+    pub(crate) fn heal(&mut self, guide: &mut dyn Guide) -> Option<String> {
         let ids = self.selected_faults();
         if ids.is_empty() {
             return Some("the selection has no fault; press 0 again to heal all faults".to_owned());
         }
-        self.heal_faults(&ids)
+        self.heal_faults(&ids, guide)
     }
 
     /// Returns whether a fault acts on a node or on one of its links, or has the node as its
@@ -161,30 +143,16 @@ impl Lab {
         acts_on_node || acts_on_link || targets_node
     }
 
-    /// Heals every fault. Returns a message for the user.
-    pub(crate) fn heal_all(&mut self) -> Option<String> {
+    /// Heals every fault that `is_wanted`. Returns a message if that started a new branch.
+    pub(crate) fn heal_all(
+        &mut self,
+        is_wanted: impl Fn(&Fault) -> bool,
+        guide: &mut dyn Guide,
+    ) -> Option<String> {
         self.run.last_target = None;
-
-        // The harm of an incident's own faults outlives them, so only the user's are healed.
-        let is_incident = self.repairable_incident().is_some();
-        let ids: Vec<FaultId> = self
-            .run
-            .unhealed_faults()
-            .filter(|fault| !is_incident || fault.origin == Origin::User)
-            .map(|fault| fault.id)
-            .collect();
-
-        let branch_message = self.heal_faults(&ids);
-        branch_message.or_else(|| Some(self.all_healed_message().to_owned()))
-    }
-
-    /// Says that the last fault is healed, which does not end an incident.
-    pub(crate) fn all_healed_message(&self) -> &'static str {
-        match self.incident.player() {
-            None => "All faults are healed.",
-            Some(_) if self.repairable_incident().is_some() => "Your own faults are healed.",
-            Some(_) => "No fault is left. Healing undoes neither a command nor the harm done.",
-        }
+        let faults = self.run.unhealed_faults().filter(|fault| is_wanted(fault));
+        let ids: Vec<FaultId> = faults.map(|fault| fault.id).collect();
+        self.heal_faults(&ids, guide)
     }
 
     /// Carries out the second half of a crash-recovery fault whose node has crashed already, and
@@ -196,7 +164,7 @@ impl Lab {
         };
         // A restart cannot lose unsynced writes, because the earlier crash has already decided
         // which of them survive.
-        if self.is_in_exercise() || disk == CrashDurability::UnsyncedLost {
+        if self.is_tutored() || disk == CrashDurability::UnsyncedLost {
             return None;
         }
         if !self.run.is_down(node) || self.stays_down_without_crashes(node) {
@@ -208,10 +176,10 @@ impl Lab {
         if wipes_disk {
             let wipe =
                 FaultSpec::CrashRecovery { node: Target::Node(node), disk, down: Span::ZERO };
-            self.apply(RunCommand::Inject { fault: wipe, heal_after: None });
+            self.apply(RunCommand::Inject { fault: wipe, heal_after: None }, &mut NoGuide);
             self.refresh();
         }
-        self.heal_faults(&self.crashes_of(node));
+        self.heal_faults(&self.crashes_of(node), &mut NoGuide);
         // In manual mode, all these commands count as one action.
         self.manual.history.truncate(earlier_actions + 1);
 
@@ -263,10 +231,10 @@ impl Lab {
     }
 
     /// Heals each of the faults. Returns a message if that started a new branch.
-    fn heal_faults(&mut self, ids: &[FaultId]) -> Option<String> {
+    fn heal_faults(&mut self, ids: &[FaultId], guide: &mut dyn Guide) -> Option<String> {
         let mut first_new_branch = None;
         for id in ids {
-            let new_branch = self.apply(RunCommand::Heal(*id));
+            let new_branch = self.apply(RunCommand::Heal(*id), guide);
             first_new_branch = first_new_branch.or(new_branch);
         }
         first_new_branch.map(|branch| new_branch_message(&branch))
@@ -276,9 +244,6 @@ impl Lab {
     pub(crate) fn forwards(&mut self) -> bool {
         self.run.running = false;
         let moved = self.run.session.step();
-        if let Some(exercise) = self.exercise.as_deref_mut() {
-            exercise.judge(&self.run.session);
-        }
         self.select_newest();
         moved
     }
@@ -378,10 +343,8 @@ impl Lab {
         self.limit_saved_to_common_prefix(&saved_commands);
         self.restart_comparison();
 
-        // The selected event and the explanations belong to the previous branch.
+        // The selected event belongs to the previous branch.
         self.run.event = None;
-        self.explanations.clear();
-        self.cancel_analysis();
 
         self.mark_all_logged();
         self.refresh();
@@ -394,26 +357,16 @@ pub(in crate::tui) fn new_branch_message(branch: &str) -> String {
     format!("new branch: {branch}; search for `switch branch` to return to the previous one")
 }
 
-/// The playback bounds that a talk sets for the run on screen.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct PlaybackBounds {
-    /// The time at which the talk's current step starts. When the speaker injects a fault, the run
-    /// is first rewound to the last election or command, but never to before this time.
-    pub from: Instant,
-    /// The time at which the talk pauses playback, or `None` if no pause is pending.
-    pub until: Option<Instant>,
-}
-
 impl Lab {
-    /// Hands control of the run to the speaker, who has issued `command` during a talk. Playback
-    /// will no longer stop at the talk's next scripted pause.
+    /// Hands an excerpt over to the speaker who has issued `command`. Playback will no longer stop
+    /// at its end.
     ///
     /// If `command` injects a fault, the run is also rewound to the last election or command, so
     /// that the result does not depend on the speaker's reaction time. It is never rewound past the
-    /// start of the talk's current step, and not at all if the speaker has selected an event to
+    /// start of the excerpt, and not at all if the speaker has selected an event to
     /// inject at.
-    fn take_over_from_talk(&mut self, command: &RunCommand) {
-        let Some(bounds) = &mut self.talk_bounds else { return };
+    fn take_over_excerpt(&mut self, command: &RunCommand) {
+        let Control::Excerpt(bounds) = &mut self.guidance.control else { return };
         bounds.until = None;
         let step_start = bounds.from;
 

@@ -10,9 +10,10 @@ use faultlab_analysis::narration::lab_experiments::{
     self, Comparison, LabExperiment, ProtocolExperiments,
 };
 use faultlab_lab::assessment::{AssessedFault, Assessment};
-use faultlab_lab::{Fault, Origin, RunCommand};
+use faultlab_lab::{Fault, Origin, RunCommand, Session};
 use faultlab_protocols::faults;
 
+use super::guidance::NoGuide;
 use super::{Lab, new_branch_message};
 
 pub(crate) const NO_TOUR: &str = "Only a protocol's default cluster has experiments.";
@@ -57,9 +58,11 @@ impl Lab {
         digits
     }
 
-    /// Counts the classes that the user has injected up to the run `earlier` as tried.
-    pub(crate) fn remember_classes_of(&mut self, earlier: &Lab) {
-        self.tour_progress.earlier_classes = earlier.injected_classes();
+    /// Starts again with another session, as a new lab does. The classes tried so far are kept.
+    pub(crate) fn start_over(&mut self, session: Session) {
+        let earlier_classes = std::mem::take(&mut self.tour_progress.earlier_classes);
+        *self = Lab::new(session, self.name.clone());
+        self.tour_progress.earlier_classes = earlier_classes;
     }
 
     /// Returns the protocol's experiments, if this run offers them.
@@ -141,7 +144,7 @@ impl Lab {
         self.reset_target();
         self.run.running = true;
         self.run.event = None;
-        let new_branch = self.apply(RunCommand::Inject { fault, heal_after: None });
+        let new_branch = self.apply(RunCommand::Inject { fault, heal_after: None }, &mut NoGuide);
         new_branch.map(|branch| new_branch_message(&branch))
     }
 

@@ -59,8 +59,7 @@ impl Lab {
     /// Returns whether a latent fault has triggers left to try.
     pub(super) fn is_searching_for_trigger(&self) -> bool {
         let Some(LatentFault { fault, .. }) = self.latent_fault() else { return false };
-        let is_other_view =
-            self.is_in_manual_mode() || self.is_comparing() || self.incident.shown().is_some();
+        let is_other_view = self.is_in_manual_mode() || self.is_comparing() || self.is_retold();
         let shows_advice = self.user_controls_time() && !is_other_view;
         // Most faults act within milliseconds, so the search waits to see whether this one does.
         let has_waited = self.run.session.clock() >= fault.at + TOLERATED_AFTER;

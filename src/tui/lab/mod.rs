@@ -1,50 +1,41 @@
-//! The state of an open run: its session, the selection and the playback speed.
+//! The lab: the screen on which the user injects faults into a run, and watches what they do.
 //!
-//! `Lab` holds that state, and the submodules add its methods by feature. The application calls
-//! `Lab::tick` to advance playback and background work, and `Lab::refresh` after each change. The
-//! user commands that change the run are in `inject_heal_seek`.
+//! `Lab` holds the `Run` and how it is shown, and the submodules add its methods by feature.
+//! `screen` has its keys, and `drawing` draws it. Call `Lab::refresh` after each change.
+//!
+//! `comparison`, `manual`, `explanation` and `dialogs` are the screens that belong to a lab. An
+//! incident, a talk and an exercise lie over one too, but it knows only their `guidance`.
 
-mod analysis;
-pub(crate) mod attempt;
-mod attempt_page;
+mod arrow_keys;
 mod auto_speed;
 pub mod build_control_hints;
+pub(crate) mod buttons;
 mod changed_run;
 pub(crate) mod choose_overview;
-mod clock;
-mod comparison;
-pub(crate) mod comparison_menu;
-mod comparison_result;
-mod comparison_run;
-mod course_task;
-pub(crate) mod evidence;
-pub mod exercise_controller;
-pub(crate) mod explained;
+pub(crate) mod clock;
+pub mod comparison;
+pub mod dialogs;
+pub(crate) mod drawing;
+pub mod explanation;
 mod fault_targeting;
 mod follower;
-mod from_slide;
+pub(crate) mod footer;
+pub mod guidance;
 mod headline;
 mod hint;
-mod incident_playback;
-pub(crate) mod incident_player;
-mod inject_heal_seek;
+pub(crate) mod homework;
+pub(crate) mod inject_heal_seek;
 mod lab_experiments;
 mod latent_fault;
-pub(crate) mod lesson_ending;
-mod manual;
+pub(crate) mod manual;
+pub(crate) mod mouse;
 mod narrator;
-mod nudge;
+mod open;
 mod panes;
 pub(crate) mod playback_speed;
-pub(crate) mod questions;
-mod recap;
-mod recap_title;
-pub(crate) mod remedy_search;
-pub(crate) mod repair;
 mod run;
 mod saved;
-mod script_warning;
-pub(crate) mod setting_form;
+pub(crate) mod screen;
 mod shot_planning;
 mod status_line;
 mod subject;
@@ -54,21 +45,18 @@ mod waiting;
 use std::mem::discriminant;
 
 use choose_overview::Viewpoint;
-use comparison_run::ComparisonView;
+use comparison::ComparisonView;
+use explanation::causes::Causes;
 use faultlab_analysis::causes::attribution::Attribution;
-use faultlab_analysis::causes::{CauseAnalysis, Chain};
 use faultlab_analysis::narration::subject::Subject;
-use faultlab_lab::incidents::{self, Incident};
-use faultlab_lab::{Kind, Milestone, Session};
+use faultlab_lab::{Kind, Milestone, Scenario, Session};
 use faultlab_protocols::oracles::Finding;
 use faultlab_sim::{EventId, Instant};
 use follower::Follower;
-pub(crate) use inject_heal_seek::PlaybackBounds;
+use guidance::{Control, Guidance, NoGuide};
 pub(super) use inject_heal_seek::new_branch_message;
 pub(super) use lab_experiments::NO_TOUR;
-pub(super) use manual::SelectedMessage;
 use panes::Panes;
-use remedy_search::RemedySearch;
 pub use run::Run;
 use saved::Saved;
 use status_line::StatusLine;
@@ -77,61 +65,51 @@ use waiting::Wait;
 use super::overview::Picture;
 use super::overview::cluster::playback::Playback;
 use super::views::view_inputs::Pane;
-use crate::tui::lab::exercise_controller::ExerciseController;
-use crate::tui::lab::explained::Explanations;
-use crate::tui::lab::incident_player::{IncidentMode, IncidentPlayer};
 
-/// An open run and its display state.
+/// Number of steps that the reruns which mark the causes simulate between checks of the frame
+/// deadline. They share a frame with playback.
+const ATTRIBUTION_SLICE: u64 = 64;
+
+/// An open run, and how the lab shows it.
 #[derive(Debug)]
 pub struct Lab {
     pub run: Run,
-    pub(crate) panes: Panes,
-    saved: Saved,
     /// The run's display name.
     pub name: String,
+    /// What the screens over the lab leave to it.
+    pub(crate) guidance: Guidance,
+    saved: Saved,
+    /// The scenario for a restart, if this is a changed copy of another run. The run's own has the
+    /// user's earlier commands scheduled in it.
+    restart_scenario: Option<Box<Scenario>>,
+    /// The changes that the scenario file suggests for a comparison.
+    pub(crate) what_ifs: Vec<String>,
+
     /// The diagram that the overview shows.
     pub(crate) picture: Picture,
-    /// The explanations (causal chains from fault to failure) that the user has requested, newest
-    /// first.
-    pub explanations: Vec<Chain>,
-    /// The reruns that mark the causes on the overview.
-    pub(super) attribution: Attribution,
-    /// The cause analysis in progress.
-    pub analysis: Option<CauseAnalysis>,
-    /// The search for a fix, which starts once the cause analysis has finished.
-    pub(crate) remedy_search: Option<RemedySearch>,
-    /// Whether the user's last action was to heal a fault. Repeating it at once heals all faults.
-    pub(crate) healed_just_now: bool,
-    /// The status line, which describes the latest significant event.
-    pub status_line: StatusLine,
-    /// The comparison run, if any: a copy of this run with one change, shown side by side.
-    pub comparison: Option<Box<ComparisonView>>,
-    /// What that comparison is about.
-    compared: comparison::Compared,
-    /// The run that this one is a changed copy of, if any.
-    lineage: changed_run::Lineage,
     /// The node, client or monitor whose point of view is shown instead of the true state of the
     /// system, if any.
     pub(crate) viewpoint: Option<Viewpoint>,
-    /// The changes that the scenario file suggests trying in a side-by-side comparison (its
-    /// what-ifs).
-    pub(crate) what_ifs: Vec<String>,
-    /// The lesson that controls the run, if any.
-    pub exercise: Option<Box<ExerciseController>>,
-    /// The times between which a talk (a prepared presentation) plays this run, if one opened it.
-    pub(crate) talk_bounds: Option<PlaybackBounds>,
-    /// The state of the incident view, if the run models a real-world incident.
-    pub(super) incident: IncidentMode,
+    pub(crate) panes: Panes,
+    pub(crate) manual: manual::ManualState,
+    /// A copy of this run with one change, which gets the same commands and keeps the same time.
+    pub comparison: Option<Box<ComparisonView>>,
+
+    /// One sentence about the latest significant event.
+    pub status_line: StatusLine,
+    /// The explanations that the user has asked for, and the fix.
+    pub causes: Causes,
+    /// The reruns that mark the causes on the overview.
+    pub(super) attribution: Attribution,
+    trigger_search: latent_fault::TriggerSearch,
+    tour_progress: lab_experiments::TourProgress,
+
+    pacing: Pacing,
+    pub(super) limits: RecordingLimits,
+    /// Whether the user's last action was to heal a fault. Repeating it at once heals all faults.
+    pub(crate) healed_just_now: bool,
     /// The first trace record that has not been written to the program's log yet.
     first_unlogged: EventId,
-    /// The state of the explanation screen.
-    pub(super) why: Explanations,
-    pacing: Pacing,
-    tour_progress: lab_experiments::TourProgress,
-    trigger_search: latent_fault::TriggerSearch,
-    pub(super) limits: RecordingLimits,
-    pub(super) talk_runs: TalkRuns,
-    pub(super) manual: manual::ManualState,
 }
 
 /// What automatic playback has shown, and plans to show.
@@ -163,13 +141,6 @@ impl RecordingLimits {
     }
 }
 
-/// The runs that a talk without slides shows beside this one.
-#[derive(Debug, Default)]
-pub(super) struct TalkRuns {
-    pub main_label: String,
-    pub others: Vec<(String, Session)>,
-}
-
 impl Lab {
     /// Opens a session and starts playback.
     pub fn new(session: Session, name: String) -> Lab {
@@ -178,33 +149,23 @@ impl Lab {
             saved: Saved::up_to(&session),
             run: Run::new(session),
             name,
-            panes: Panes::default(),
-            picture: Picture::Cluster,
-            why: Explanations::default(),
-            pacing: Pacing::default(),
-            tour_progress: lab_experiments::TourProgress::default(),
-            trigger_search: latent_fault::TriggerSearch::default(),
-            limits: RecordingLimits { attribution_events: u64::MAX, horizon: None, end: None },
-            talk_runs: TalkRuns::default(),
-            explanations: Vec::new(),
-            attribution: Attribution::default(),
-            analysis: None,
-            remedy_search: None,
-            healed_just_now: false,
-            status_line: StatusLine::default(),
-            comparison: None,
-            compared: comparison::Compared::default(),
-            lineage: changed_run::Lineage::default(),
-            viewpoint: None,
+            guidance: Guidance::default(),
+            restart_scenario: None,
             what_ifs: Vec::new(),
-            exercise: None,
-            talk_bounds: None,
-            incident: IncidentMode::None,
+            picture: Picture::Cluster,
+            viewpoint: None,
+            panes: Panes::default(),
             manual: manual::ManualState::default(),
+            comparison: None,
+            status_line: StatusLine::default(),
+            causes: Causes::default(),
+            attribution: Attribution::default(),
+            trigger_search: latent_fault::TriggerSearch::default(),
+            tour_progress: lab_experiments::TourProgress::default(),
+            pacing: Pacing::default(),
+            limits: RecordingLimits { attribution_events: u64::MAX, horizon: None, end: None },
+            healed_just_now: false,
         };
-        if let Some(incident) = incidents::of(lab.run.session.scenario()) {
-            lab.show_as_incident(incident);
-        }
         lab.refresh();
         lab
     }
@@ -221,26 +182,13 @@ impl Lab {
         self.run.session.advance_to(until, steps_max)
     }
 
-    /// Shows the run in the incident view, paused.
-    pub(super) fn show_as_incident(&mut self, incident: &'static Incident) {
-        // `Lab::new` has usually created the player already. Keep it, because creating one tries
-        // out each of the incident's what-ifs.
-        if self.incident.shown().is_some_and(|player| std::ptr::eq(player.incident, incident)) {
-            return;
-        }
-        self.incident =
-            IncidentMode::Shown(Box::new(IncidentPlayer::new(incident, &self.run.session)));
-        // A speaker may first want to introduce the story.
-        self.run.running = false;
-    }
-
-    /// Refreshes the cached data used for drawing. Call this after each change.
+    /// Derives again what is shown of the run. Call this after each change.
     pub fn refresh(&mut self) {
         self.run.refresh();
+        self.causes.forget_if_outlived(&self.run);
 
         self.check_narration();
         self.drop_outdated_shots();
-        self.advance_talk_runs();
         if self.marks_causes() {
             self.attribution.follow(&self.run.assessment());
         } else {
@@ -249,37 +197,17 @@ impl Lab {
 
         self.log_new_milestones();
         self.status_line = status_line::newest(self);
-        if let Some(player) = self.incident.shown_mut() {
-            player.sync(&self.run.session);
-        }
-        if let Some(exercise) = self.exercise.as_deref_mut() {
-            exercise.refresh(&self.run.session);
-        }
     }
 
-    /// Brings the runs that a talk shows beside this one up to its clock, while the talk plays.
-    fn advance_talk_runs(&mut self) {
-        let is_talk_playing = self.talk_bounds.is_some_and(|bounds| bounds.until.is_some());
-        if !is_talk_playing {
-            return;
-        }
-        for (_, run) in &mut self.talk_runs.others {
-            run.advance_to(self.run.session.clock().max(run.clock()), u64::MAX);
-        }
-    }
-
-    /// Returns whether the overview should mark which faults are causes. Lessons and slides name
-    /// the causes themselves, and an incident has a screen of its own.
+    /// Returns whether the overview should mark which faults are causes. A screen that leads
+    /// through the run names the causes itself.
     fn marks_causes(&self) -> bool {
-        let is_taught = self.controlling_exercise().is_some() && self.attempt().is_none();
-        let are_causes_named = self.is_in_talk() || is_taught;
-        if are_causes_named || self.incident.shown().is_some() {
-            return false;
-        }
-        !self.run.faults.is_empty()
+        let are_causes_named =
+            matches!(self.guidance.control, Control::Excerpt(_) | Control::Steps);
+        !are_causes_named && !self.is_retold() && !self.run.faults.is_empty()
     }
 
-    pub(super) fn toggle_running(&mut self) {
+    pub(crate) fn toggle_running(&mut self) {
         self.run.running.toggle();
         if self.run.running {
             self.run.event = None;
@@ -290,18 +218,14 @@ impl Lab {
         }
     }
 
-    /// Returns whether there is work to do without user input.
-    pub(crate) fn is_busy(&self) -> bool {
-        self.run.running
-            || self.run.jump.is_some()
+    /// Returns whether there is work to do while the clock is paused.
+    fn has_work(&self) -> bool {
+        self.run.jump.is_some()
             || self.pacing.narrator.is_searching()
-            || self.why.is_waiting
-            || self.analysis.is_some()
+            || self.causes.analysis.is_some()
             || self.attribution.is_busy()
-            || self.is_searching_for_fix()
             || self.is_searching_for_trigger()
             || self.waits_for_other()
-            || self.has_incident_work()
     }
 
     /// Returns whether the comparison run is still catching up.
@@ -313,18 +237,26 @@ impl Lab {
 
     /// Advances playback and background work by `real_us` microseconds of wall-clock time. Work
     /// stops early when `out_of_time` returns `true`, so that the next frame is not late.
-    pub(crate) fn tick(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
-        self.search_walkthrough(out_of_time);
-        self.advance_analysis(out_of_time);
-        self.play(real_us, out_of_time);
-        self.look_ahead_to_goal(out_of_time);
+    pub(crate) fn pass_time(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
+        // A tutor has played this tick already, through its own `Guide`.
+        if !self.is_tutored() {
+            self.play(&mut NoGuide, real_us, out_of_time);
+        }
         self.search_trigger();
         self.advance_attribution(out_of_time);
     }
 
-    /// Returns whether the lesson has paused the run to wait for the learner.
-    pub(crate) fn is_paused_by_exercise(&self) -> bool {
-        self.exercise.as_deref().is_some_and(|exercise| !exercise.lets_time_run())
+    /// Works on the reruns that mark the causes.
+    fn advance_attribution(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+        // One slice is done even in a full frame, or playback at full speed would starve the
+        // reruns.
+        while self.attribution.is_busy() && self.limits.attribution_events >= ATTRIBUTION_SLICE {
+            self.limits.attribution_events -= ATTRIBUTION_SLICE;
+            self.attribution.work(&self.run.session, ATTRIBUTION_SLICE);
+            if out_of_time() {
+                break;
+            }
+        }
     }
 
     /// Returns whether the overview shows the sequence diagram.
@@ -376,20 +308,12 @@ impl Lab {
         self.first_unlogged = self.run.session.next_record();
     }
 
-    pub(crate) const fn is_in_exercise(&self) -> bool {
-        self.exercise.is_some()
-    }
-
-    pub(crate) const fn is_in_talk(&self) -> bool {
-        self.talk_bounds.is_some()
-    }
-
     pub(crate) const fn is_comparing(&self) -> bool {
         self.comparison.is_some()
     }
 
     /// Returns whether the user has asked why something happened, and the result is still cached.
     pub(crate) const fn has_explanations(&self) -> bool {
-        !self.explanations.is_empty()
+        !self.causes.chains.is_empty()
     }
 }

@@ -22,9 +22,9 @@ use faultlab_lab::assessment::FaultChange;
 use faultlab_lab::text::fault_descriptions::lasts;
 use faultlab_sim::{FaultId, Instant, Span};
 
-use super::Lab;
 use super::follower::READING_US;
 use super::lab_experiments::ShownLabExperiment;
+use super::{Lab, Pacing};
 use crate::tui::overview::focus::{Narration, Progress};
 
 /// The least time for which the last event's sentence is shown.
@@ -54,7 +54,7 @@ struct Search {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Narrator {
+pub(crate) struct Narrator {
     /// The fault or repair for which a walkthrough was last sought.
     examined: Option<LatestChange>,
     /// Whether that walkthrough has no events because the run was already past them.
@@ -164,6 +164,25 @@ fn next_progress(narration: &Narration, now: Instant, shown_us: u64) -> Option<P
 }
 
 impl Lab {
+    /// Returns the walkthrough that is being shown, and how far it has got.
+    pub(crate) const fn narration(&self) -> Option<&Narration> {
+        self.pacing.narrator.narration.as_ref()
+    }
+
+    /// Lets a guide move the verdict, or go to it.
+    pub(crate) const fn narrator(&mut self) -> &mut Narrator {
+        &mut self.pacing.narrator
+    }
+
+    pub(crate) fn is_seeking_walkthrough(&self) -> bool {
+        self.pacing.narrator.is_searching()
+    }
+
+    /// Forgets what has been narrated and animated, so that it is shown again.
+    pub(crate) fn restart_narration(&mut self) {
+        self.pacing = Pacing::default();
+    }
+
     /// Returns the latest fault or repair, if a walkthrough may follow it.
     fn latest_change(&self) -> Option<LatestChange> {
         let tour = ProtocolExperiments::of(&self.run.session)?;
@@ -253,7 +272,7 @@ impl Lab {
     }
 
     /// Works on the search, and begins the walkthrough once the search is over.
-    pub(super) fn search_walkthrough(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+    pub(crate) fn search_walkthrough(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         let narrator = &mut self.pacing.narrator;
         let Some(Search { forecast, end }) = &mut narrator.search else { return };
         let Some(LatestChange { change, .. }) = &narrator.examined else { return };

@@ -197,7 +197,7 @@ impl PlaybackSpeed {
 
     /// Plays in real time, or faster if `span` would otherwise take longer than `real_us`. Does
     /// nothing if the user set the speed.
-    pub(super) fn catch_up(&mut self, span: Span, real_us: u64) {
+    pub(crate) fn catch_up(&mut self, span: Span, real_us: u64) {
         if self.is_fixed() {
             return;
         }

@@ -1,7 +1,7 @@
 //! Tracks how much of a run has been saved.
 
 use faultlab_course::talks::homework_grading::is_solved;
-use faultlab_lab::{Replay, RunCommand, Session};
+use faultlab_lab::{RunCommand, Session};
 use faultlab_sim::Instant;
 
 use super::Lab;
@@ -16,6 +16,8 @@ pub(super) struct Saved {
     steps: u64,
     /// Whether that part of the run solves the task that its session came with.
     is_solution: bool,
+    /// Whether the user has saved it, as opposed to having opened it.
+    was_shared: bool,
 }
 
 impl Saved {
@@ -24,20 +26,16 @@ impl Saved {
             commands: session.commands().len(),
             steps: session.frontier().steps,
             is_solution: is_solved(session),
+            was_shared: false,
         }
     }
 }
 
 impl Lab {
-    /// Returns whether closing the run, and any that it has replaced, would lose the user's work.
-    pub(in crate::tui) fn is_unsaved(&self) -> bool {
-        self.has_unsaved_actions() || self.lineage.earlier.as_deref().is_some_and(Lab::is_unsaved)
-    }
-
     /// Returns whether the user has done something to the run since it was opened or saved.
     pub(in crate::tui) fn has_unsaved_actions(&self) -> bool {
-        // An exercise saves its own progress.
-        if self.is_in_exercise() {
+        // A tutor saves its own progress.
+        if self.is_tutored() {
             return false;
         }
         let command_count = self.run.session.commands().len();
@@ -51,22 +49,13 @@ impl Lab {
         has_new_commands || has_new_deliveries || has_new_solution
     }
 
-    /// Records the unsaved runs of homework among this run and those that it has replaced.
-    pub(in crate::tui) fn unsaved_homework(&self) -> Vec<Replay> {
-        std::iter::successors(Some(self), |lab| lab.lineage.earlier.as_deref())
-            .filter(|lab| lab.run.session.homework().is_some() && lab.has_unsaved_actions())
-            .map(|lab| Replay::of(&lab.run.session))
-            .collect()
-    }
-
-    /// Returns whether this run is saved, but one that it has replaced is not.
-    pub(in crate::tui) fn is_only_earlier_unsaved(&self) -> bool {
-        self.lineage.was_saved && !self.has_unsaved_actions() && self.is_unsaved()
-    }
-
     pub(in crate::tui) fn mark_saved(&mut self) {
-        self.lineage.was_saved = true;
-        self.saved = Saved::up_to(&self.run.session);
+        self.saved = Saved { was_shared: true, ..Saved::up_to(&self.run.session) };
+    }
+
+    /// Returns whether the user has saved the run, and has done nothing to it since.
+    pub(in crate::tui) fn is_just_saved(&self) -> bool {
+        self.saved.was_shared && !self.has_unsaved_actions()
     }
 
     /// Returns the commands that are saved, to compare with those of another branch.

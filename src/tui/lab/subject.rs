@@ -31,10 +31,10 @@ impl Lab {
         }
 
         // A comparison stays with the finding on which it was opened.
-        if self.is_comparing()
+        if let Some(comparison) = &self.comparison
             && let Some(finding) = &mut subject.finding
         {
-            let original = self.compared.subject.in_place_of(finding).clone();
+            let original = comparison.about.subject.in_place_of(finding).clone();
             if run.session.active_findings().contains(&&original) {
                 *finding = original;
             }

@@ -7,6 +7,7 @@ use faultlab_lab::{RUN_MAX, Seek};
 use faultlab_sim::{Instant, Span};
 
 use super::Lab;
+use super::guidance::Guide;
 
 /// How far one key press looks for an event that matters, in simulated time and in steps.
 const SEARCH_PERIOD: Span = Span::secs(5);
@@ -33,12 +34,13 @@ impl Lab {
     /// Returns whether the step keys skip routine events. They do not in the views that list every
     /// event, nor in a lesson, whose text counts on single steps.
     pub(crate) fn skips_routine(&self) -> bool {
-        !self.panes.are_shown && !self.shows_sequence_diagram() && !self.is_in_exercise()
+        !self.panes.are_shown && !self.shows_sequence_diagram() && !self.is_tutored()
     }
 
     /// Steps forward. Returns a message for the user if there was nothing to step to.
-    pub(crate) fn step_on(&mut self, skips_routine: bool) -> Option<String> {
+    pub(crate) fn step_on(&mut self, skips_routine: bool, guide: &mut dyn Guide) -> Option<String> {
         let is_found = if skips_routine { self.next_key_event() } else { self.forwards() };
+        guide.stepped(&self.run.session);
         if is_found {
             return None;
         }

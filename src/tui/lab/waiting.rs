@@ -113,7 +113,7 @@ fn verdict_time(lab: &Lab, changed_at: Instant) -> Instant {
     if let Some(walkthrough) = lab.pacing.narrator.walkthrough() {
         verdict_at = verdict_at.max(walkthrough.verdict_at);
     }
-    if let Some(goal_at) = lab.goal_time() {
+    if let Some(goal_at) = lab.goal().and_then(|goal| goal.at) {
         verdict_at = verdict_at.max(goal_at);
     }
 

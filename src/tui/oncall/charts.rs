@@ -26,7 +26,7 @@ use faultlab_course::oncall::system::USUAL_RATE;
 use faultlab_lab::text::typography::bar_cell;
 use faultlab_sim::Instant;
 
-use crate::tui::screen_context::frame::Frame;
+use crate::tui::screen::frame::Frame;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -13,7 +13,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::text;
 use crate::tui::input::command::{Command, UP_DOWN};
-use crate::tui::screen_context::frame::{Frame, Labelled};
+use crate::tui::screen::frame::{Frame, Labelled};
 use crate::tui::widgets::key_row;
 use crate::tui::widgets::styled_row::{Row, first_fit};
 use crate::tui::widgets::theme::StyleRole;

@@ -25,7 +25,7 @@ use ratatui::layout::Rect;
 
 use super::{charts, controls, guide, node_table, text};
 use crate::tui::input::command::{Command, UP_DOWN};
-use crate::tui::screen_context::frame::Frame;
+use crate::tui::screen::frame::Frame;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::Row;

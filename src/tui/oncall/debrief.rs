@@ -24,7 +24,7 @@ use unicode_width::UnicodeWidthStr;
 use super::controls::CHARTS;
 use super::text::{self, Advice, Evidence, Grade, Report, RerunLine, Verdict};
 use crate::tui::input::command::{Command, LEVELS, UP_DOWN};
-use crate::tui::screen_context::frame::Frame;
+use crate::tui::screen::frame::Frame;
 use crate::tui::widgets::key_row;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};

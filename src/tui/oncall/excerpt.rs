@@ -9,8 +9,8 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{charts, dashboard, node_table, text};
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::frame::Frame;
+use crate::tui::screen::Context;
+use crate::tui::screen::frame::Frame;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 

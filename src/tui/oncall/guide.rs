@@ -6,7 +6,7 @@ use faultlab_course::oncall::{Node, System};
 use super::controls;
 use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::input::keymap::Hints;
-use crate::tui::screen_context::frame::{Frame, Labelled};
+use crate::tui::screen::frame::{Frame, Labelled};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -20,10 +20,9 @@ use faultlab_course::oncall::{Class, Node};
 
 use super::pages::Page;
 use super::{OnCall, Phase, Purpose, controls, guide, saved_history, text};
-use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, LEVELS, Scope, UP_DOWN};
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, LEVELS, UP_DOWN};
+use crate::tui::screen::startup_options::StartScreen;
+use crate::tui::screen::{Context, Offer, Request, Screen, say};
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
 impl OnCall {
@@ -327,12 +326,8 @@ fn take_step(
     })
 }
 
-impl Commands for OnCall {
-    fn scope(&self) -> Scope {
-        if matches!(self.phase, Phase::Debriefing(..)) { Scope::Debrief } else { Scope::OnCall }
-    }
-
-    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+impl OnCall {
+    pub(super) fn key_offers(&self) -> Vec<Offer> {
         let mut offers = match &self.phase {
             Phase::Investigating(investigation) => self.dashboard_offers(&investigation.dashboard),
             Phase::Debriefing(..) => debrief_offers(),

@@ -23,15 +23,16 @@ use faultlab_course::oncall::guide::Advice;
 use faultlab_course::oncall::history::{History, PROGRESS_NAME};
 use faultlab_course::oncall::investigation::Investigation;
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Position, Rect};
 
 use self::pages::Page;
 use super::input::command::Command;
-use super::screen_context::Context;
-use super::screen_context::frame::Frame;
-use super::screen_context::screen::{Request, Screen};
-use super::screen_context::startup_options::StartupOptions;
+use super::screen::frame::Frame;
+use super::screen::startup_options::StartupOptions;
+use super::screen::{Context, Request, Screen};
 use super::views::view_inputs::Drawn;
+use crate::tui::input::command::Scope;
+use crate::tui::screen::{Activity, Host, Layer, Offer, Wheel};
 
 #[derive(Debug)]
 enum Phase {
@@ -130,15 +131,35 @@ impl OnCall {
         let number = number.unwrap_or_else(|| history.next_case(level, today.into()));
         (OnCall::new(number, history), read_error)
     }
+
+    /// Scrolls the open page or the debrief. On the dashboard, moves the cursor instead.
+    fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
+        if self.page.is_none() {
+            self.move_cursor(rows.signum());
+        }
+        self.scroll = self.scrolled(self.scroll, rows, context);
+    }
 }
 
 impl Screen for OnCall {
-    fn name(&self) -> &str {
-        &self.name
+    fn layer(&self) -> Layer {
+        Layer::Page
     }
 
-    fn allows_lab(&self) -> bool {
-        self.purpose == Purpose::Practice
+    fn name(&self) -> Option<&str> {
+        Some(&self.name)
+    }
+
+    fn scope(&self) -> Scope {
+        if matches!(self.phase, Phase::Debriefing(..)) { Scope::Debrief } else { Scope::OnCall }
+    }
+
+    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+        self.key_offers()
+    }
+
+    fn common_offer(&self, offer: Offer, _: &Context<'_>) -> Option<Offer> {
+        (offer.commands != [Command::OpenLab] || self.purpose == Purpose::Practice).then_some(offer)
     }
 
     fn terms(&self) -> Vec<(&'static str, String)> {
@@ -151,32 +172,35 @@ impl Screen for OnCall {
         investigation.dashboard.is_begun().then_some(warning)
     }
 
-    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+    fn handle(&mut self, command: Command, host: &mut Host<'_>) -> Option<Vec<Request>> {
+        let context = &host.context();
         self.perform(command, context)
     }
 
-    fn click(&mut self, row: Option<usize>, _: &Context<'_>) -> Vec<Request> {
+    fn click(&mut self, row: Option<usize>, _: Position, _: &mut Host<'_>) -> Vec<Request> {
         if let Some(row) = row {
             self.selected = Node(row);
         }
         Vec::new()
     }
 
-    /// Scrolls the open page or the debrief. On the dashboard, moves the cursor instead.
-    fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
-        if self.page.is_none() {
-            self.move_cursor(rows.signum());
-        }
-        self.scroll = self.scrolled(self.scroll, rows, context);
+    fn wheel(&mut self, wheel: Wheel, host: &mut Host<'_>) -> Vec<Request> {
+        self.scroll_by(wheel.rows, &host.context());
+        Vec::new()
     }
 
-    fn is_busy(&self) -> bool {
-        matches!(self.phase, Phase::Dealing(_) | Phase::Rerunning(_))
+    fn activity(&self, _: &Context<'_>) -> Activity {
+        Activity::computing_if(matches!(self.phase, Phase::Dealing(_) | Phase::Rerunning(_)))
     }
 
     /// Advances the dealing of the case or its reruns, until they are done or `out_of_time` says to
     /// stop. Moves to the next phase when they are done.
-    fn work(&mut self, _: &Context<'_>, out_of_time: &mut dyn FnMut() -> bool) -> Vec<Request> {
+    fn tick(
+        &mut self,
+        _: u64,
+        out_of_time: &mut dyn FnMut() -> bool,
+        _: &mut Host<'_>,
+    ) -> Vec<Request> {
         loop {
             match &mut self.phase {
                 Phase::Dealing(dealer) => {
@@ -199,7 +223,7 @@ impl Screen for OnCall {
         }
     }
 
-    fn screen_reader_text(&self) -> String {
+    fn screen_reader_text(&self, _: &Context<'_>) -> String {
         match &self.phase {
             Phase::Dealing(_) | Phase::Rerunning(_) => "Please wait.".to_owned(),
             Phase::Investigating(investigation) => {

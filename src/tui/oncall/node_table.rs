@@ -6,7 +6,7 @@ use faultlab_sim::{Instant, Role, Span};
 use unicode_width::UnicodeWidthStr;
 
 use super::text::latency;
-use crate::tui::screen_context::frame::Frame;
+use crate::tui::screen::frame::Frame;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 

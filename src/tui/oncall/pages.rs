@@ -11,7 +11,7 @@ use faultlab_course::oncall::observe::telemetry::{LogLine, Source, Telemetry};
 
 use super::{charts, dashboard, text};
 use crate::tui::input::command::{LEFT_RIGHT, UP_DOWN};
-use crate::tui::screen_context::frame::{Frame, Labelled};
+use crate::tui::screen::frame::{Frame, Labelled};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 

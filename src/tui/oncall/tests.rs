@@ -18,17 +18,19 @@ use ratatui::layout::Rect;
 use super::text::Report;
 use super::{OnCall, Phase};
 use crate::tui::State;
-use crate::tui::app::controllers::on_call;
-use crate::tui::app::{self, draw, touch_buttons};
+use crate::tui::app::open::on_call;
+use crate::tui::app::tests::is_page_busy;
+use crate::tui::app::{self, draw};
 use crate::tui::input::{Code, Event};
-use crate::tui::screen_context::screen::Screen;
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::Screen;
+use crate::tui::screen::buttons;
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 
 fn playing(case: Case) -> State {
     let mut state = State::new(StartScreen::Home, StartupOptions::default());
     on_call::open(&mut state, Some(case.number), None);
     let phase = Phase::Investigating(Box::new(Investigation::new(case)));
-    state.app.top_as_mut::<OnCall>().expect("it is open").phase = phase;
+    state.stack.get_mut::<OnCall>().expect("it is open").phase = phase;
     state
 }
 
@@ -39,7 +41,7 @@ fn press(state: &mut State, key: char) {
         key => Code::Char(key),
     };
     app::input(state, code);
-    while state.screen().is_some_and(Screen::is_busy) {
+    while is_page_busy(state) {
         app::tick(state, 33_000, &mut || true);
     }
 }
@@ -109,8 +111,8 @@ fn check_screens(number: u32) {
         for size in [(40, 10), (50, 40), (79, 23)] {
             frame(state, size);
         }
-        let buttons = touch_buttons::of(state);
-        assert!(buttons.iter().all(|it| touch_buttons::Button::parse_key(&it.key).is_some()));
+        let buttons = buttons::of(state);
+        assert!(buttons.iter().all(|it| buttons::Button::parse_key(&it.key).is_some()));
     };
     let mut always: Vec<&str> = system.nodes().map(|node| system.name(node)).collect();
     always.extend(Class::ALL.map(Class::title));
@@ -186,17 +188,17 @@ fn the_debrief_leads_to_the_lab_the_lesson_and_another_case() {
     let debrief = screen(&mut state, (80, 24));
     assert!(debrief.contains("WRONG") && debrief.contains("gray failure"), "{debrief}");
     press(&mut state, 'l');
-    let lab = state.lab.as_ref().expect("the run is open");
-    assert!(state.screen().is_none() && lab.run.faults.len() == 1);
+    let lab = state.lab().expect("the run is open");
+    assert!(lab.run.faults.len() == 1);
     press(&mut state, '\x1b');
     assert_eq!(screen(&mut state, (80, 24)), debrief);
     press(&mut state, '2');
-    let next = state.app.top_as::<OnCall>().expect("another case").number;
+    let next = state.stack.get::<OnCall>().expect("another case").number;
     assert!(next != number && next.level() as u8 == 2);
     "9\n".chars().for_each(|key| press(&mut state, key));
     assert!(screen(&mut state, (80, 24)).contains("of your last 2 right"));
     press(&mut state, 'L');
-    assert!(state.app.top_as::<crate::tui::course::LessonScreen>().is_some());
+    assert!(state.stack.get::<crate::tui::course::LessonScreen>().is_some());
     press(&mut state, '\x1b');
     assert!(screen(&mut state, (80, 24)).contains("debrief"));
 }
@@ -235,7 +237,7 @@ fn a_risk_is_shown_before_the_action_and_the_lab_has_the_action() {
         "{text}"
     );
     press(&mut state, 'l');
-    let session = state.lab.as_ref().expect("the run is open").session();
+    let session = state.lab().expect("the run is open").session();
     assert_eq!(
         session.faults().iter().filter(|(it, _)| it.at > faultlab_sim::Instant(16_000_000)).count(),
         5

@@ -25,9 +25,8 @@ use super::missed_decision::MissedDecision;
 use super::{Section, draw_frame, draw_sections, read_aloud};
 use crate::tui::input::command::{Command, LEFT_RIGHT, Scope};
 use crate::tui::page;
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
-use crate::tui::screen_context::startup_options::StartupOptions;
+use crate::tui::screen::startup_options::StartupOptions;
+use crate::tui::screen::{Activity, Context, Host, Layer, Offer, Request, Screen, Wheel, say};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::scroll::PAGE_ROWS;
@@ -232,67 +231,21 @@ impl ExamResult {
     fn question_page(&self) -> Option<&QuestionPage> {
         self.shown.as_ref().map(|shown| &shown.question_page)
     }
-}
-
-impl Screen for ExamResult {
-    fn name(&self) -> &str {
-        NAME
-    }
-
-    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
-        match self.shown.as_ref().map(|shown| shown.index) {
-            Some(index) => self.handle_on_question(command, index),
-            None => self.handle_on_score(command, context),
-        }
-    }
 
     fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
         self.scroll = self.scrolled(self.scroll, rows, context);
     }
-
-    fn is_busy(&self) -> bool {
-        matches!(self.question_page(), Some(QuestionPage::Case(case)) if case.is_simulating())
-    }
-
-    fn work(&mut self, _: &Context<'_>, out_of_time: &mut dyn FnMut() -> bool) -> Vec<Request> {
-        if let Some(ShownQuestion { question_page: QuestionPage::Case(case), .. }) = &mut self.shown
-        {
-            case.work(out_of_time);
-        }
-        Vec::new()
-    }
-
-    fn draw(
-        &self,
-        context: &Context<'_>,
-        area: Rect,
-        buf: &mut Buffer,
-        drawn: &mut Drawn,
-    ) -> usize {
-        let mut canvas = Canvas { buf, theme: context.theme, area: page::area(area) };
-        let body = draw_frame(&self.title(), context, &mut canvas, drawn);
-        match self.question_page() {
-            Some(QuestionPage::Case(case)) => case.draw(context, body, &mut canvas),
-            Some(QuestionPage::Decision(decision)) => decision.draw(context, body, &mut canvas),
-            None => {
-                let sections = self.sections(&context.hints().name(Command::RIGHT));
-                return draw_sections(&sections, self.scroll, context, body, &mut canvas);
-            }
-        }
-        // Only the score page scrolls, so a missed question reports no hidden rows.
-        0
-    }
-
-    fn screen_reader_text(&self) -> String {
-        match self.question_page() {
-            Some(QuestionPage::Case(case)) => case.aloud(),
-            Some(QuestionPage::Decision(decision)) => decision.aloud(),
-            None => read_aloud(&self.sections("The right arrow")),
-        }
-    }
 }
 
-impl Commands for ExamResult {
+impl Screen for ExamResult {
+    fn layer(&self) -> Layer {
+        Layer::Page
+    }
+
+    fn name(&self) -> Option<&str> {
+        Some(NAME)
+    }
+
     fn scope(&self) -> Scope {
         Scope::Course
     }
@@ -326,6 +279,67 @@ impl Commands for ExamResult {
         let help = "Takes the exam again. This page stays until that attempt ends.";
         offers.push(Offer::new(&[Command::RestartStep], again, help));
         offers
+    }
+
+    fn handle(&mut self, command: Command, host: &mut Host<'_>) -> Option<Vec<Request>> {
+        let context = &host.context();
+        match self.shown.as_ref().map(|shown| shown.index) {
+            Some(index) => self.handle_on_question(command, index),
+            None => self.handle_on_score(command, context),
+        }
+    }
+
+    fn wheel(&mut self, wheel: Wheel, host: &mut Host<'_>) -> Vec<Request> {
+        self.scroll_by(wheel.rows, &host.context());
+        Vec::new()
+    }
+
+    fn activity(&self, _: &Context<'_>) -> Activity {
+        Activity::computing_if(
+            matches!(self.question_page(), Some(QuestionPage::Case(case)) if case.is_simulating()),
+        )
+    }
+
+    fn tick(
+        &mut self,
+        _: u64,
+        out_of_time: &mut dyn FnMut() -> bool,
+        _: &mut Host<'_>,
+    ) -> Vec<Request> {
+        if let Some(ShownQuestion { question_page: QuestionPage::Case(case), .. }) = &mut self.shown
+        {
+            case.work(out_of_time);
+        }
+        Vec::new()
+    }
+
+    fn draw(
+        &self,
+        context: &Context<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) -> usize {
+        let mut canvas = Canvas { buf, theme: context.theme, area: page::area(area) };
+        let body = draw_frame(&self.title(), context, &mut canvas, drawn);
+        match self.question_page() {
+            Some(QuestionPage::Case(case)) => case.draw(context, body, &mut canvas),
+            Some(QuestionPage::Decision(decision)) => decision.draw(context, body, &mut canvas),
+            None => {
+                let sections = self.sections(&context.hints().name(Command::RIGHT));
+                return draw_sections(&sections, self.scroll, context, body, &mut canvas);
+            }
+        }
+        // Only the score page scrolls, so a missed question reports no hidden rows.
+        0
+    }
+
+    fn screen_reader_text(&self, _: &Context<'_>) -> String {
+        match self.question_page() {
+            Some(QuestionPage::Case(case)) => case.aloud(),
+            Some(QuestionPage::Decision(decision)) => decision.aloud(),
+            None => read_aloud(&self.sections("The right arrow")),
+        }
     }
 }
 

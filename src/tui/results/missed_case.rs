@@ -18,7 +18,7 @@ use ratatui::layout::Rect;
 
 use crate::tui::oncall::{excerpt, text};
 use crate::tui::page;
-use crate::tui::screen_context::Context;
+use crate::tui::screen::Context;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::{self, Spans, draw_rows};

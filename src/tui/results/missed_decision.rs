@@ -9,10 +9,9 @@ use faultlab_course::lessons::tutor::marked_exam::MarkedQuestion;
 use faultlab_lessons::EXAM;
 use ratatui::layout::Rect;
 
-use crate::tui::exercise;
+use crate::tui::exercise::{self, ExerciseScreen};
 use crate::tui::lab::Lab;
-use crate::tui::lab::exercise_controller::ExerciseController;
-use crate::tui::screen_context::Context;
+use crate::tui::screen::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 
@@ -20,6 +19,7 @@ use crate::tui::widgets::canvas::Canvas;
 #[derive(Debug)]
 pub(super) struct MissedDecision {
     lab: Box<Lab>,
+    exercise: Box<ExerciseScreen>,
 }
 
 impl MissedDecision {
@@ -33,25 +33,21 @@ impl MissedDecision {
         }
 
         let mut lab = Box::new(Lab::new(session, EXAM.to_owned()));
-        lab.exercise = Some(Box::new(ExerciseController::new(EXAM.to_owned(), tutor)));
-        lab.reset_view();
-        if let Some(lesson) = lab.exercise.as_deref_mut() {
-            lesson.page.blocks = feedback;
-            // Step 1 is drawn with the subtitle of the whole exam, so use 0 to leave that out.
-            lesson.page.step_number = 0;
-        }
-        MissedDecision { lab }
+        let mut exercise = Box::new(ExerciseScreen::new(EXAM.to_owned(), tutor));
+        exercise.reset_view(&mut lab);
+        exercise.page.blocks = feedback;
+        // Step 1 is drawn with the subtitle of the whole exam, so use 0 to leave that out.
+        exercise.page.step_number = 0;
+        MissedDecision { lab, exercise }
     }
 
     pub(crate) fn draw(&self, context: &Context<'_>, area: Rect, canvas: &mut Canvas<'_>) {
-        if let Some(lesson) = self.lab.exercise.as_deref() {
-            let drawn = &mut Drawn::default();
-            exercise::screen::draw_step(context, &self.lab, lesson, area, canvas, drawn);
-        }
+        let drawn = &mut Drawn::default();
+        exercise::drawing::draw_step(context, &self.lab, &self.exercise, area, canvas, drawn);
     }
 
     /// Returns the page as plain text, for a screen reader.
     pub(crate) fn aloud(&self) -> String {
-        self.lab.exercise.as_deref().map_or_default(|lesson| lesson.page.plain())
+        self.exercise.page.plain()
     }
 }

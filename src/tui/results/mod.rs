@@ -16,8 +16,8 @@ pub(crate) use review::ReviewResult;
 
 use super::input::command::UP_DOWN;
 use super::page::{self, ending};
-use super::screen_context::Context;
-use super::screen_context::footer::Footer;
+use super::screen::Context;
+use super::screen::footer::Footer;
 use super::views::view_inputs::Drawn;
 use super::widgets::canvas::Canvas;
 use super::widgets::paragraphs::{split_top, wrapped};

@@ -8,11 +8,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{Section, draw_frame, draw_sections, read_aloud};
+use crate::tui::exercise::state::ReviewAnswer;
 use crate::tui::input::command::{Command, Scope};
-use crate::tui::lab::exercise_controller::ReviewAnswer;
 use crate::tui::page;
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen};
+use crate::tui::screen::{Context, Host, Layer, Offer, Request, Screen, Wheel};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 
@@ -62,14 +61,31 @@ impl ReviewResult {
         }
         sections
     }
+
+    fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
+        self.scroll = self.scrolled(self.scroll, rows, context);
+    }
 }
 
 impl Screen for ReviewResult {
-    fn name(&self) -> &str {
-        TITLE
+    fn layer(&self) -> Layer {
+        Layer::Page
     }
 
-    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+    fn name(&self) -> Option<&str> {
+        Some(TITLE)
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Course
+    }
+
+    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+        vec![Offer::new(&[Command::Open], "done", "Goes to the home screen.")]
+    }
+
+    fn handle(&mut self, command: Command, host: &mut Host<'_>) -> Option<Vec<Request>> {
+        let context = &host.context();
         match command {
             Command::Open | Command::Back | Command::StepBack => return Some(vec![Request::Close]),
             Command::UP => self.scroll_by(-1, context),
@@ -79,8 +95,9 @@ impl Screen for ReviewResult {
         Some(Vec::new())
     }
 
-    fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
-        self.scroll = self.scrolled(self.scroll, rows, context);
+    fn wheel(&mut self, wheel: Wheel, host: &mut Host<'_>) -> Vec<Request> {
+        self.scroll_by(wheel.rows, &host.context());
+        Vec::new()
     }
 
     fn draw(
@@ -95,17 +112,7 @@ impl Screen for ReviewResult {
         draw_sections(&self.sections(), self.scroll, context, body, &mut canvas)
     }
 
-    fn screen_reader_text(&self) -> String {
+    fn screen_reader_text(&self, _: &Context<'_>) -> String {
         read_aloud(&self.sections())
-    }
-}
-
-impl Commands for ReviewResult {
-    fn scope(&self) -> Scope {
-        Scope::Course
-    }
-
-    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
-        vec![Offer::new(&[Command::Open], "done", "Goes to the home screen.")]
     }
 }

@@ -22,11 +22,15 @@ use faultlab_sim::collections::SmallMap;
 use super::comparison_table::table;
 use super::variant_runs::VariantRuns;
 use crate::tui::cast::motion;
+use crate::tui::incident::{self, IncidentPlayer};
 use crate::tui::input::command::TalkAction;
 use crate::tui::input::keymap::Keymap;
-use crate::tui::lab::{Lab, PlaybackBounds};
+use crate::tui::lab::Lab;
+use crate::tui::lab::guidance::{Bounds, Control};
 use crate::tui::overview::Picture;
 use crate::tui::overview::talk_slides::Row;
+use crate::tui::screen::Screens;
+use crate::tui::screen::startup_options::TalkStart;
 
 /// The states of the run are kept for this many slides before and after the current one. That
 /// covers a talk file, but a script or a saved run can have thousands of slides.
@@ -60,6 +64,8 @@ pub struct Presenter {
     pub(super) comparison_rows: Vec<Row>,
     /// The alternative runs that a slide shows beside its main run.
     variants: VariantRuns,
+    /// Those runs with their names, at the time of the main run.
+    pub(super) other_runs: Vec<(String, Session)>,
     pub(crate) player: Option<CastPlayer>,
     /// The slide at `stop`, if its figure is a cast.
     pub(crate) cast: Option<RenderedCast>,
@@ -70,9 +76,7 @@ pub struct Presenter {
 }
 
 impl Presenter {
-    /// Creates a presenter at the start of the talk.
-    pub fn new(name: String, talk: Talk) -> Presenter {
-        let stop = talk.stops().next().unwrap_or(TalkPosition::slide_end(0));
+    pub(crate) fn new(TalkStart { name, talk, stop, votes }: TalkStart) -> Presenter {
         Presenter {
             player: talk.cast_player(),
             cast: None,
@@ -83,10 +87,11 @@ impl Presenter {
             stop,
             is_blank: false,
             mode: TalkMode::Slide,
-            votes: BTreeMap::new(),
+            votes,
             session_cache: SmallMap::new(),
             comparison_rows: Vec::new(),
             variants: VariantRuns::default(),
+            other_runs: Vec::new(),
         }
     }
 
@@ -109,19 +114,6 @@ impl Presenter {
 
     pub(super) fn is_at_slide_end(&self) -> bool {
         self.stop.is_slide_end()
-    }
-
-    /// Restores the saved position and votes.
-    pub(crate) fn resume(&mut self, saved: &SavedTalk) {
-        self.stop = saved.stop(&self.talk).unwrap_or(self.stop);
-        self.votes.clone_from(&saved.votes);
-        // Discard saved votes for questions that have since been removed, or have gained or lost an
-        // answer.
-        self.votes.retain(|name, votes| {
-            let slide = self.talk.slides.iter().find(|slide| slide.name == *name);
-            let question = slide.and_then(|slide| slide.poll.as_ref());
-            question.is_some_and(|question| question.answers.len() == votes.first.len())
-        });
     }
 
     /// Returns the position and the votes, for saving.
@@ -163,14 +155,14 @@ impl Presenter {
         Some(session)
     }
 
-    /// Moves the talk to the position `stop`, and returns a `Lab` that shows `session` with the
+    /// Moves the talk to the position `stop`, and returns the lab that shows `session` with the
     /// view and playback settings that the talk specifies there.
     pub(crate) fn go_to(
         &mut self,
         stop: TalkPosition,
         session: Session,
-        bounds: PlaybackBounds,
-    ) -> Lab {
+        bounds: Bounds,
+    ) -> Screens {
         self.stop = stop;
         self.opened_run = 0;
         self.played_us = None;
@@ -180,16 +172,15 @@ impl Presenter {
         self.update_comparison();
 
         let mut lab = Lab::new(session, self.talk.title.clone());
-        if let Some(incident) = self.talk.incident_of(self.slide()) {
-            lab.show_as_incident(incident);
-        }
+        lab.guidance.control = Control::Excerpt(bounds);
+        let mut incident = IncidentPlayer::over(&mut lab, self.talk.incident_of(self.slide()));
 
         self.cast = None;
         if let Some(player) = self.cast_player(stop) {
             let slide = player.show(stop);
             // If the picture is of an incident, move the lab's playback to the same moment.
-            if let Some(sample) = slide.picture().sample() {
-                lab.show_sample(sample);
+            if let (Some(incident), Some(sample)) = (&mut incident, slide.picture().sample()) {
+                incident.show_sample(&lab, sample);
             }
             self.cast = Some(slide);
         }
@@ -197,20 +188,28 @@ impl Presenter {
         // If `bounds` has an end, the run still has to play up to the stop. Choose a speed at which
         // the audience does not wait long.
         let is_playing = bounds.until.is_some();
-        lab.talk_runs.others = self.variants.at(&self.talk, stop, is_playing);
+        self.other_runs = self.variants.at(&self.talk, stop, is_playing);
         lab.run.running = is_playing;
         if let Some(until) = bounds.until {
             lab.run.speed.take_at_most(until.since(bounds.from));
         }
-        lab.talk_bounds = Some(bounds);
         lab.run.last_target = default_target(&lab);
         let excerpt = self.slide().figure.excerpt();
-        lab.talk_runs.main_label = excerpt.map_or_default(|excerpt| excerpt.run.clone());
         lab.picture = match excerpt.map_or_default(|excerpt| excerpt.view) {
             View::Cluster => Picture::Cluster,
             View::SpaceTime => Picture::SpaceTime(None),
         };
-        lab
+        incident::screens(lab, incident)
+    }
+
+    /// Brings the other runs up to the main run's clock, while that plays to the stop.
+    pub(super) fn advance_other_runs(&mut self, lab: &Lab) {
+        if !is_playing_to_stop(lab) {
+            return;
+        }
+        for (_, run) in &mut self.other_runs {
+            run.advance_to(lab.session().clock().max(run.clock()), u64::MAX);
+        }
     }
 
     /// Returns the player of the talk's casts, if the slide at `stop` has one.
@@ -296,7 +295,7 @@ impl Presenter {
             return false;
         }
         let scripted = self.session_cache.get(&self.stop);
-        let is_at_stop = lab.is_in_talk()
+        let is_at_stop = lab.is_excerpt()
             && scripted.is_some_and(|scripted| is_at_same_point(scripted, lab.session()));
         is_playing_to_stop(lab) || is_at_stop
     }
@@ -341,8 +340,8 @@ impl Presenter {
 }
 
 /// Returns whether the run is still playing towards the current stop.
-pub(super) fn is_playing_to_stop(lab: &Lab) -> bool {
-    lab.talk_bounds.is_some_and(|bounds| bounds.until.is_some())
+pub(super) const fn is_playing_to_stop(lab: &Lab) -> bool {
+    lab.excerpt_end().is_some()
 }
 
 fn is_at_same_point(a: &Session, b: &Session) -> bool {

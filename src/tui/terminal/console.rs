@@ -25,15 +25,15 @@ use super::signal_thread::SignalQueue;
 use super::signals::{self, Caught};
 use super::worker::{self, Wait, Work};
 use super::{EXIT_SIGNAL_BASE, set_up_terminal};
-use crate::tui::app::controllers::open_home_selection;
-use crate::tui::app::draw;
-use crate::tui::app::state::{Overlay, State};
+use crate::tui::app::open::home_entries;
+use crate::tui::app::{self, draw};
 use crate::tui::input::forced_exit::{exit_now, finish_writes};
 use crate::tui::input::keymap::Keymap;
-use crate::tui::input::paste_detection::InputItem;
+use crate::tui::input::paste_detection::{self, InputItem};
 use crate::tui::input::restore_terminal::{HANGUP_EXIT_CODE, restore, set_mouse_capture};
-use crate::tui::input::{Event, Input, paste_detection};
-use crate::tui::screen_context::OpenScreen;
+use crate::tui::input::{Event, Input};
+use crate::tui::screen::State;
+use crate::tui::search::Palette;
 
 /// Work this short may finish, and save its result, before Ctrl-c or a signal ends the program.
 const FINISHING_MAX: Duration = Duration::from_millis(200);
@@ -71,7 +71,7 @@ pub(super) struct Console {
 impl Console {
     /// Sets up the terminal. The caller must restore it.
     pub(crate) fn open(state: &State, signals: SignalQueue) -> io::Result<Console> {
-        let captures_mouse = state.captures_mouse();
+        let captures_mouse = app::captures_mouse(state);
         set_up_terminal(captures_mouse)?;
         Ok(Console {
             screen: Screen::new(Terminal::new(CrosstermBackend::new(io::stdout()))?),
@@ -195,7 +195,7 @@ impl Console {
             // The queued keys were meant for the result of the work, which will not appear. The Esc
             // has done its job, and must not also close the current screen.
             self.discard_typed_ahead(EscapeKeys::DiscardAll);
-        } else if was_slow && state.keys_can_skip() {
+        } else if was_slow && app::keys_can_skip(state) {
             // An impatient user may have repeated a key. On a screen such as a lesson or a talk,
             // the repeats would skip steps that the user has not seen. An Esc has canceled nothing,
             // so keep it to let the user leave the new screen.
@@ -306,11 +306,10 @@ fn calls_for_repaint(event: &Event) -> bool {
 /// Loads the list of lessons, scenarios and saved runs if it is missing, and the home screen or the
 /// search palette needs it. Returns whether it did.
 pub(super) fn load_home_entries(state: &mut State) -> bool {
-    let is_shown = state.open_screen == OpenScreen::Home
-        || matches!(state.overlay.as_ref(), Some(Overlay::Palette(_)));
-    if !is_shown || state.home.listed.is_some() {
+    let is_shown = state.stack.is_home() || state.stack.top_is::<Palette>();
+    if !is_shown || state.home().listed.is_some() {
         return false;
     }
-    open_home_selection::list(state);
+    home_entries::list(state);
     true
 }

@@ -12,11 +12,11 @@ pub(crate) mod signals;
 // Public only for the benchmark of keys.
 pub mod worker;
 
-use std::io::IsTerminal;
+use std::io::{self, IsTerminal};
+use std::panic;
 use std::process::ExitCode;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
-use std::{io, panic};
 
 use color_eyre::eyre::Result;
 use console::{Arrival, Console, load_home_entries};
@@ -30,16 +30,16 @@ use signals::Caught;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::app;
-use super::app::state::State;
 use super::input::command::Command;
 use super::input::paste_detection::InputItem;
 use super::input::{Code, Event, forced_exit};
-use super::screen_context::startup_options::{StartScreen, StartupOptions};
-use crate::tui::app::controllers::talk_keys;
-use crate::tui::app::controllers::{load_user_lessons, navigate_talk};
+use super::screen::startup_options::{StartScreen, StartupOptions};
+use crate::tui::app::open::user_lessons;
 use crate::tui::input::restore_terminal::{
     HANGUP_EXIT_CODE, IS_RAW_MODE, restore, set_mouse_capture,
 };
+use crate::tui::screen::State;
+use crate::tui::talk::{navigate, votes};
 
 /// Frame duration while there is ongoing work: 25 frames per second.
 const FRAME_DURATION: Duration = Duration::from_millis(40);
@@ -190,10 +190,10 @@ async fn event_loop(
                 needs_redraw = true;
             }
             _ = notes_polls.tick(), if state.is_presenting() => {
-                needs_redraw = run_on_worker(state, &mut console, navigate_talk::run_notes_command);
+                needs_redraw = run_on_worker(state, &mut console, navigate::run_notes_command);
             }
             _ = lesson_polls.tick(), if has_user_lessons(state) => {
-                needs_redraw = run_on_worker(state, &mut console, load_user_lessons::read);
+                needs_redraw = run_on_worker(state, &mut console, user_lessons::read);
             }
         }
 
@@ -204,7 +204,7 @@ async fn event_loop(
             return Ok(0);
         }
         rescue::prepare(state);
-        console.capture_mouse(state.captures_mouse())?;
+        console.capture_mouse(app::captures_mouse(state))?;
         // Forget the last tick, so that the next one does not count the idle time as elapsed.
         if !state.is_busy() {
             last_tick = None;
@@ -290,7 +290,7 @@ fn apply_burst(state: &mut State, text: &str) -> bool {
     }
 
     // A talk (a slide presentation) gets the first chance to consume the line.
-    let is_taken_by_talk = talk_keys::paste(state, line);
+    let is_taken_by_talk = votes::paste(state, line);
     if !is_taken_by_talk {
         let typed = press_leading_palette_key(state, line);
         if !state.has_text_input() {

@@ -5,12 +5,12 @@
 
 use itertools::Itertools;
 
-use crate::tui::app::state::State;
 use crate::tui::input::forced_exit;
+use crate::tui::screen::State;
 
 pub(super) fn prepare(state: &State) {
     let replays = state.unsaved_homework();
-    let Some(save) = state.app.save_replay else { return };
+    let Some(save) = state.save_replay else { return };
     if replays.is_empty() {
         return forced_exit::set_last_write(None);
     }

@@ -15,8 +15,8 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::tui::app;
-use crate::tui::app::state::State;
 use crate::tui::background::STACK_BYTES;
+use crate::tui::screen::State;
 use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -49,7 +49,7 @@ pub struct Wait {
 impl Wait {
     /// Resets the state's meter, and starts to track it.
     fn begin(state: &mut State, is_cancelable: bool) -> Wait {
-        let meter = state.app.meter.get_or_insert_default().clone();
+        let meter = state.meter.get_or_insert_default().clone();
         meter.reset();
         Wait {
             meter,
@@ -191,13 +191,13 @@ mod tests {
     use std::sync::Barrier;
 
     use super::*;
-    use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+    use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 
     /// Presses Esc while work is blocked after `prepare`. Returns the progress line before and
     /// after the key, and whether the work counts as stopped.
     fn press_esc_after(prepare: fn(&Meter)) -> (Vec<String>, bool) {
         let mut state = State::new(StartScreen::Home, StartupOptions::default());
-        let meter = state.app.meter.get_or_insert_default().clone();
+        let meter = state.meter.get_or_insert_default().clone();
         let barrier = Barrier::new(2);
         let mut work = |_: &mut State| {
             prepare(&meter);

@@ -76,3 +76,6 @@ pub(crate) fn draw<'a>(
     }
     hidden
 }
+
+/// Number of rows by which a key scrolls a sequence diagram. As few rows as this may be visible.
+pub(crate) const DIAGRAM_ROWS: isize = 5;

@@ -10,8 +10,7 @@ use crossterm::event::{Event, KeyCode};
 use faultlab::testing::app::talk_rehearsal::{
     KeyTiming, capture, present, press_random_keys, rehearse,
 };
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
-use faultlab::testing::talk::presenter::Presenter;
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab::testing::{State, app};
 use faultlab_assets::TALKS;
 use faultlab_course::lessons;
@@ -25,6 +24,7 @@ use faultlab_sim::{Address, CrashDurability, Instant, Rate, Span};
 use faultlab_support::share;
 
 use crate::common::{FORMER_TALKS, former_talk, former_talk_file, former_talk_text};
+use faultlab::testing::screen::startup_options::TalkStart;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
 
@@ -33,7 +33,7 @@ fn talk(name: &str) -> Talk {
 }
 
 fn start_talk(name: &str) -> State {
-    let show = Presenter::new(name.to_owned(), talk(name));
+    let show = TalkStart::new(name.to_owned(), talk(name));
     State::new(StartScreen::Talk(Box::new(show)), StartupOptions::default())
 }
 
@@ -145,13 +145,13 @@ fn navigation_restores_the_step_after_experiments() {
     let mut state = start_talk("silence");
     press(&mut state, &[KeyCode::PageDown; 4]);
     let stop = TalkPosition::slide_end(1);
-    assert_eq!(state.presenter.as_ref().unwrap().stop, stop);
+    assert_eq!(state.presenter().unwrap().stop, stop);
     let there = capture(&state, stop);
     assert_eq!(there.verdict, "NO LEADER");
     for salt in 0..8 {
         press_random_keys(&mut state, salt);
         press(&mut state, &[KeyCode::PageUp]);
-        while state.presenter.as_ref().unwrap().is_blank {
+        while state.presenter().unwrap().is_blank {
             press(&mut state, &[KeyCode::PageUp]);
         }
         press(&mut state, &[KeyCode::PageDown, KeyCode::PageDown]);
@@ -170,7 +170,7 @@ fn keypress_timing_does_not_change_the_run() {
         press(&mut state, &[KeyCode::Char(' ')]);
         ticks(&mut state, frames);
         press(&mut state, &[KeyCode::Char('1')]);
-        state.lab.unwrap().session().commands().to_vec()
+        state.lab().unwrap().session().commands().to_vec()
     };
     let quick = commands(1);
     assert_eq!(quick.len(), 1);

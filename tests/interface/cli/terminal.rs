@@ -11,7 +11,7 @@ use crossterm::event::{
 };
 use faultlab::testing::State;
 use faultlab::testing::app::{self, draw};
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab_support::share;
 use pty::Pty;
 use rand::rngs::Xoshiro256PlusPlus;
@@ -570,7 +570,7 @@ fn random_events_do_not_panic() {
                 state.drawn = drawn.unwrap();
             }
         }
-        assert!(state.lab.is_some(), "in ten thousand events the lab is opened");
+        assert!(state.lab().is_some(), "in ten thousand events the lab is opened");
     }
 }
 
@@ -619,7 +619,7 @@ fn a_folder_does_not_hide_a_built_in_name() {
 #[test]
 #[ignore = "slow"]
 fn the_mouse_is_released_while_the_token_is_shown_and_its_rows_can_be_graded() {
-    let is_captured =
+    let captures_mouse =
         |screen: &vt100::Screen| screen.mouse_protocol_mode() != vt100::MouseProtocolMode::None;
     let scratch = crate::scratch::Scratch::new();
     let data = scratch.path("data");
@@ -627,23 +627,23 @@ fn the_mouse_is_released_while_the_token_is_shown_and_its_rows_can_be_graded() {
     let mut pty = shell(&variables, (80, 24));
     pty.send("\"$FAULTLAB\" lab steady\n");
     pty.wait_text("Raft, 5 nodes");
-    pty.wait("the mouse to be captured", is_captured);
+    pty.wait("the mouse to be captured", captures_mouse);
     pty.send("s");
     pty.wait_text("FL3-");
-    pty.wait("the mouse to be released", |screen| !is_captured(screen));
+    pty.wait("the mouse to be released", |screen| !captures_mouse(screen));
     pty.send("\x1a");
     pty.wait_text("Stopped");
     pty.send("clear; fg\n");
     pty.wait("the token again", |screen| {
         screen.alternate_screen() && screen.contents().contains("FL3-") && screen.hide_cursor()
     });
-    pty.wait("the mouse to stay released", |screen| !is_captured(screen));
+    pty.wait("the mouse to stay released", |screen| !captures_mouse(screen));
     let screen = pty.text();
     let selection = &screen[screen.find("FL3-").unwrap()..];
     let graded = scratch.write("class/ada.txt", selection).run(&["grade", "class"]);
     assert!(graded.out.contains("The run records no exercise."), "{selection}\n{graded:?}");
     pty.send("\x1b");
-    pty.wait("the mouse to be captured again", is_captured);
+    pty.wait("the mouse to be captured again", captures_mouse);
     pty.send("\x03");
     pty.wait("the shell again", |screen| !screen.alternate_screen());
 }

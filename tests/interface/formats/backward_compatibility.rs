@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use faultlab::testing::app::controllers::{design, on_call};
+use faultlab::testing::app::open::{design, on_call};
 use faultlab::testing::input::keymap::Keymap;
 use faultlab::testing::{StartScreen, StartupOptions, State, app};
 use faultlab_course::lessons::{Progress, Tutor, lint, read_lesson};
@@ -22,6 +22,7 @@ use faultlab_lab::{Reopened, Replay, Session, read_scenario, read_scenario_file}
 use faultlab_sim::Instant;
 
 use crate::common::{press, text};
+use faultlab::testing::exercise::ExerciseScreen;
 
 /// Returns the name and contents of each sample in a directory.
 fn samples(folder: &str) -> Vec<(String, String)> {
@@ -212,7 +213,7 @@ fn stored_results_of_the_exam_of_design_and_of_on_call_are_shown() {
     assert_eq!((exam.finished, exam.answers.values().filter(|it| it.right).count()), (1, 2));
     let options = StartupOptions { load_progress, ..StartupOptions::default() };
     let mut state = State::new(StartScreen::Lesson("exam".to_owned()), options);
-    assert!(state.lab.as_ref().is_some_and(|lab| lab.exercise.is_some()) && state.toast.is_none());
+    assert!(state.stack.get::<ExerciseScreen>().is_some() && state.toast.is_none());
     assert_eq!(design::open_link(&mut state, "design"), Some(Ok(())));
     assert!(text(&mut state, 80, 24).contains("✓ 32"));
     assert_eq!(on_call::open_link(&mut state, "oncall-4"), Some(Ok(())));

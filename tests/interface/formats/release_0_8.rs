@@ -1,8 +1,8 @@
 //! Opens what release 0.8.0 wrote, as users who kept it would.
 
 use crossterm::event::KeyCode;
-use faultlab::testing::app::controllers::open_home_selection;
-use faultlab::testing::screen_context::builtin_content;
+use faultlab::testing::app::open::home_entries;
+use faultlab::testing::screen::builtin_content;
 use faultlab::testing::{StartScreen, StartupOptions, State, app};
 use faultlab_course::lessons::{LessonProgress, Progress};
 use faultlab_lab::{Replay, Session};
@@ -109,7 +109,7 @@ fn its_short_path_resumes_at_the_fourth_failure_class() {
         ..StartupOptions::default()
     };
     let mut state = State::new(StartScreen::Home, options);
-    open_home_selection::list(&mut state);
+    home_entries::list(&mut state);
     let home = text(&mut state, 120, 36);
     assert!(home.contains("resume: the 30-minute path"), "{home}");
 

@@ -2,7 +2,7 @@
 
 use crossterm::event::KeyCode;
 use faultlab::testing::State;
-use faultlab::testing::lab::exercise_controller::ExerciseController;
+use faultlab::testing::exercise::ExerciseScreen;
 use faultlab_course::lessons::Input;
 use faultlab_course::lessons::page_content::Block;
 use faultlab_lessons::{COURSE, LESSONS};
@@ -11,8 +11,8 @@ use crate::common::{former_lesson, open_former as begin, open_lesson, press, tex
 
 const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
 
-fn guide(state: &State) -> &ExerciseController {
-    state.lab.as_ref().and_then(|lab| lab.exercise.as_deref()).expect("a lesson is open")
+fn guide(state: &State) -> &ExerciseScreen {
+    state.stack.get::<ExerciseScreen>().expect("a lesson is open")
 }
 
 fn is_over(state: &State) -> bool {

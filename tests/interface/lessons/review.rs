@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 use crossterm::event::KeyCode;
 use faultlab::testing::State;
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab_course::lessons::progress::Answer;
 use faultlab_course::lessons::{Input, LessonProgress, Tutor};
 use faultlab_lab::Session;
@@ -77,23 +77,23 @@ fn review_asks_due_questions_once_per_day() {
         press(&mut state, key);
     }
     let message = text(&mut state, 80, 24);
-    assert!(state.lab.is_none() && message.contains("of 1 correct"), "{message}");
+    assert!(state.lab().is_none() && message.contains("of 1 correct"), "{message}");
     state.open(StartScreen::Review);
     let message = &state.toast.as_ref().expect("it says why it doesn't begin").text;
-    assert!(state.lab.is_none() && message.contains("nothing is due"), "{message}");
+    assert!(state.lab().is_none() && message.contains("nothing is due"), "{message}");
 }
 
 #[test]
 fn local_view_shows_silence_instead_of_a_crash() {
     let mut state = State::new(StartScreen::Home, StartupOptions::default());
     state.open_first_run();
-    let lab = state.lab.as_mut().expect("a run is open");
+    let lab = state.lab_mut().expect("a run is open");
     lab.run.running = false;
     lab.simulate_to(Instant(2_000_000), u64::MAX);
     lab.refresh();
     let leader = lab.run.leader().expect("there is one");
     press(&mut state, KeyCode::Char('1'));
-    let lab = state.lab.as_mut().expect("a run is open");
+    let lab = state.lab_mut().expect("a run is open");
     lab.run.running = false;
     let now = lab.session().clock();
     lab.simulate_to(Instant(now.0 + 100_000), u64::MAX);
@@ -106,12 +106,12 @@ fn local_view_shows_silence_instead_of_a_crash() {
     assert!(!seen.to_lowercase().contains("crashed") && !seen.contains("NO LEADER"), "{seen}");
     let other = Address::Node(if leader == Address::Node(1) { 2 } else { 1 });
     let words =
-        received_messages::latest_messages(state.lab.expect("it is open").session(), &[other]);
+        received_messages::latest_messages(state.lab().expect("it is open").session(), &[other]);
     assert!(words[&leader].at.since(now) < Span::millis(10), "{words:?}");
 }
 
 #[test]
 fn local_knowledge_is_empty_before_any_message() {
-    let run = Session::new(faultlab::testing::screen_context::startup_options::first_run(), 1);
+    let run = Session::new(faultlab::testing::screen::startup_options::first_run(), 1);
     assert!(received_messages::latest_messages(&run, &[Address::Node(1)]).is_empty());
 }

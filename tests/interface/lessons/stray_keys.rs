@@ -10,6 +10,7 @@ use faultlab_sim::rng::mix;
 use faultlab_support::share;
 
 use crate::common::{former_text, open_former, press, text};
+use faultlab::testing::exercise::ExerciseScreen;
 
 /// Faults and their variants, healing, mechanisms, playback and stepping.
 const LETTERS: &[u8] = b"1122334455667788990cfpsuwmr ,.";
@@ -17,7 +18,7 @@ const OTHERS: [KeyCode; 5] =
     [KeyCode::Left, KeyCode::Right, KeyCode::Down, KeyCode::Home, KeyCode::End];
 
 fn page(state: &State) -> &Page {
-    &state.lab.as_ref().and_then(|lab| lab.exercise.as_ref()).expect("a lesson is open").page
+    &state.stack.get::<ExerciseScreen>().expect("a lesson is open").page
 }
 
 fn is_open_task(page: &Page) -> bool {
@@ -31,7 +32,7 @@ fn press_at_random(state: &mut State, random: &mut u64) {
         press(state, keys[*random as usize % keys.len()]);
         app::tick(state, 100_000, &mut || false);
     }
-    while state.overlay.is_some() {
+    while state.stack.has_overlay() {
         press(state, KeyCode::Esc);
     }
     // Long enough for the task to complete, if the stray faults happen to meet its goal.

@@ -6,10 +6,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use faultlab::testing::State;
-use faultlab::testing::app::controllers;
-use faultlab::testing::screen_context::startup_options::{
-    StartScreen, StartupOptions, UserLessonFile,
-};
+use faultlab::testing::app::open;
+use faultlab::testing::exercise::ExerciseScreen;
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions, UserLessonFile};
 use faultlab_course::lessons::format::Choice;
 use faultlab_course::lessons::lint::autoplay::Answers;
 use faultlab_course::lessons::lint::{every_way, lint};
@@ -442,9 +441,9 @@ fn author(file: &Path) -> State {
     let start = StartScreen::Lesson(file.display().to_string());
     let mut state = State::new(start, options);
     for input in [Input::Next, Input::Skip, Input::Next, Input::Digit(2), Input::Digit(3)] {
-        controllers::drive_lesson::step(&mut state, input);
+        open::exercise_steps::step(&mut state, input);
     }
-    assert!(!controllers::load_user_lessons::read(&mut state), "nothing has changed");
+    assert!(!open::user_lessons::read(&mut state), "nothing has changed");
     state
 }
 
@@ -465,17 +464,16 @@ fn live_reload_shows_edits_and_errors() {
     for (old, new, expected) in edits {
         assert_eq!(SMALL.matches(old).count(), 1, "{old} is there once");
         std::fs::write(&file, SMALL.replace(old, new)).expect("written");
-        assert!(controllers::load_user_lessons::read(&mut state), "{new} is seen");
-        let lab = state.lab.as_ref().expect("the lab stays open");
-        let page = &lab.exercise.as_ref().expect("the lesson stays open").page;
+        assert!(open::user_lessons::read(&mut state), "{new} is seen");
+        let page = &state.stack.get::<ExerciseScreen>().expect("the lesson stays open").page;
         assert!(page.plain().contains(expected) && page.kind == "do", "{new}: {}", page.plain());
         assert_eq!(page.plain().contains("has an error"), new.contains("minutez"));
     }
-    let lab = state.lab.as_ref().expect("the lab stays open");
+    let lab = state.lab().expect("the lab stays open");
     assert_eq!(lab.session().scenario().nodes, 3, "it goes back as well");
     std::fs::remove_file(&file).expect("removed");
-    controllers::load_user_lessons::read(&mut state);
-    assert!(state.lab.is_some_and(|lab| lab.exercise.is_some()), "what was read stays open");
+    open::user_lessons::read(&mut state);
+    assert!(state.stack.get::<ExerciseScreen>().is_some(), "what was read stays open");
 }
 
 /// Invalid edits of the `SMALL` lesson. Each has the text to replace, its replacement with `▶` at

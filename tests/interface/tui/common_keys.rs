@@ -1,9 +1,8 @@
 //! Visits every screen, and tries the keys that all of them have.
 
-use faultlab::testing::app::controllers::{design, on_call};
-use faultlab::testing::screen_context::startup_options::StartScreen;
-use faultlab::testing::screen_context::{OpenScreen, builtin_content};
-use faultlab::testing::talk::presenter::Presenter;
+use faultlab::testing::app::open::{design, on_call};
+use faultlab::testing::screen::builtin_content;
+use faultlab::testing::screen::startup_options::{StartScreen, TalkStart};
 use faultlab::testing::{State, app};
 use faultlab_course::lessons::LessonProgress;
 use faultlab_course::lessons::progress::Answer;
@@ -79,7 +78,7 @@ pub(super) fn open(what: &str, keys: &str) -> State {
         (_, Some(name)) => state.open(StartScreen::Lesson(name.to_owned())),
         _ if what.is_empty() => {}
         _ if what == "older talk" => {
-            state.open(StartScreen::Talk(Box::new(Presenter::new(
+            state.open(StartScreen::Talk(Box::new(TalkStart::new(
                 String::new(),
                 former_talk("silence"),
             ))));
@@ -123,7 +122,7 @@ fn every_screen_shows_the_common_keys_and_comes_back_from_help_glossary_and_sear
         let mut state = open(what, keys);
         state.size = (160, 48);
         // Some remotes send Esc, so it does not leave a slide.
-        let leave = if state.presenter.is_some() { "q quit" } else { "Esc leave" };
+        let leave = if state.presenter().is_some() { "q quit" } else { "Esc leave" };
         // A review's question has no step before it.
         let has_back = what != "review";
         assert_eq!(screen(&mut state).contains("Backspace back"), has_back, "{what} {keys}");
@@ -158,8 +157,7 @@ fn f_opens_the_lab_from_every_screen_but_the_exam() {
         let mut state = open(what, keys);
         let shown = play(&mut state, "F");
         let takes_faults = shown.contains("1 crash-stop") || shown.contains("1-9 faults");
-        let is_lab =
-            state.lab.is_some() && state.open_screen == OpenScreen::Lab && state.overlay.is_none();
+        let is_lab = state.lab().is_some() && !state.stack.is_home() && !state.stack.has_overlay();
         assert_eq!(is_lab && takes_faults, what != EXAM, "{what} {keys}:\n{shown}");
     }
 }
@@ -170,7 +168,7 @@ fn esc_leads_home_from_every_screen_but_a_slide() {
     for (what, keys, _) in SCREENS {
         let mut state = open(what, keys);
         for _ in 0..4 {
-            let key = if state.presenter.is_some() { "H" } else { "esc" };
+            let key = if state.presenter().is_some() { "H" } else { "esc" };
             if !is_home(&mut state) {
                 play(&mut state, key);
             }

@@ -5,7 +5,7 @@
 use faultlab::testing::State;
 use faultlab::testing::app::{self, draw};
 use faultlab::testing::input::command::Command;
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab_analysis::causes::RunVariant;
 use faultlab_lab::scenario::builtin;
 use faultlab_lab::session::lockstep_comparison::ComparisonRun;
@@ -153,7 +153,7 @@ fn compare_key_opens_a_synchronised_run_without_the_fault() {
     let session = opened("leader-crash", 1);
     let start = StartScreen::Replay { session: Box::new(session), name: "a run".to_owned() };
     let mut state = State::new(start, StartupOptions::default());
-    let lab = state.lab.as_mut().unwrap();
+    let lab = state.lab_mut().unwrap();
     lab.simulate_to(at(5_100), u64::MAX);
     lab.refresh();
     app::perform(&mut state, Command::Compare);
@@ -170,10 +170,10 @@ fn compare_key_opens_a_synchronised_run_without_the_fault() {
     // Inject a fault while the comparison is open. It must apply to both runs.
     app::perform(&mut state, Command::Inject('1', 's'));
     app::tick(&mut state, 0, &mut || false);
-    let lab = state.lab.as_ref().unwrap();
+    let lab = state.lab().unwrap();
     let other = lab.comparison.as_ref().unwrap();
     assert_eq!(other.run.session.clock(), lab.session().clock());
     assert_eq!((lab.run.faults.len(), other.faults.len()), (2, 1));
     app::perform(&mut state, Command::Back);
-    assert!(state.lab.as_ref().unwrap().comparison.is_none());
+    assert!(state.lab().unwrap().comparison.is_none());
 }

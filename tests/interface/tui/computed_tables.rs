@@ -3,8 +3,7 @@
 use crossterm::event::KeyCode;
 use faultlab::testing::State;
 use faultlab::testing::app::{self, draw};
-use faultlab::testing::screen_context::OpenScreen;
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab::testing::widgets::theme::StyleRole;
 use faultlab_protocols::oracles::Finding;
 use ratatui::buffer::Buffer;
@@ -104,7 +103,7 @@ fn every_tolerance_cell_is_visible_and_described_in_full_at_80x24() {
 #[test]
 fn a_tolerance_cell_opens_its_worst_run_at_the_violation() {
     let is_violated = |state: &State| {
-        let session = state.lab.as_ref().expect("a run is open").session();
+        let session = state.lab().expect("a run is open").session();
         session.signals().filter_map(|signal| signal.raised()).any(Finding::violates_guarantee)
     };
     // PBFT against a Byzantine node, and against two.
@@ -113,8 +112,8 @@ fn a_tolerance_cell_opens_its_worst_run_at_the_violation() {
         keys.chars().for_each(|key| letter(&mut state, key));
         assert!(text(&mut state, 80, 24).contains(&format!("PBFT against Byzantine: {name}")));
         press(&mut state, KeyCode::Enter);
-        assert_eq!((state.open_screen, is_violated(&state)), (OpenScreen::Lab, violated));
-        let lab = state.lab.as_ref().expect("a run is open");
+        assert_eq!((state.stack.is_home(), is_violated(&state)), (false, violated));
+        let lab = state.lab().expect("a run is open");
         assert!(
             !lab.run.running && lab.run.faults.len() == 1,
             "it is paused, with the fault injected"
@@ -123,7 +122,7 @@ fn a_tolerance_cell_opens_its_worst_run_at_the_violation() {
     let mut state = at_cell(0, 4);
     letter(&mut state, 'b');
     press(&mut state, KeyCode::Enter);
-    assert!(state.lab.is_none() && text(&mut state, 80, 24).contains("This cell has no run"));
+    assert!(state.lab().is_none() && text(&mut state, 80, 24).contains("This cell has no run"));
 }
 
 #[test]
@@ -141,7 +140,7 @@ fn esc_returns_from_every_tab_to_the_classes_if_they_opened_it() {
         press(&mut state, KeyCode::Esc);
         letter(&mut state, 't');
         press(&mut state, KeyCode::Esc);
-        assert!(state.overlay.is_none(), "this time the home screen opened the table");
+        assert!(!state.stack.has_overlay(), "this time the home screen opened the table");
     }
 }
 
@@ -162,7 +161,7 @@ fn lattice_is_computed_and_an_arrow_opens_its_run() {
     assert!(shown.contains("╳ omission") && shown.contains("Dwork"), "{shown}");
     press(&mut state, KeyCode::Down);
     press(&mut state, KeyCode::Enter);
-    assert_eq!(state.open_screen, OpenScreen::Lab);
+    assert!(!state.stack.is_home());
 }
 
 #[test]
@@ -171,12 +170,12 @@ fn mechanism_can_be_disabled_during_a_run() {
     let mut state = at_home();
     press(&mut state, KeyCode::Enter);
     let on = |state: &State, name: &str| {
-        let lab = state.lab.as_ref().expect("a run is open");
+        let lab = state.lab().expect("a run is open");
         lab.run.snapshot.switches.iter().find(|(switch, _)| *switch == name).map(|(_, on)| *on)
     };
     assert_eq!(on(&state, "retry"), Some(true));
     letter(&mut state, 'M');
-    let lab = state.lab.as_ref().expect("a run is open");
+    let lab = state.lab().expect("a run is open");
     let place = lab.run.snapshot.switches.iter().position(|(switch, _)| *switch == "retry");
     for _ in 0..place.expect("it is one of them") {
         press(&mut state, KeyCode::Down);
@@ -186,7 +185,7 @@ fn mechanism_can_be_disabled_during_a_run() {
     press(&mut state, KeyCode::Enter);
     assert_eq!(on(&state, "retry"), Some(false));
     press(&mut state, KeyCode::Esc);
-    assert!(state.overlay.is_none());
+    assert!(!state.stack.has_overlay());
 }
 
 #[test]
@@ -200,7 +199,7 @@ fn the_remedies_table_is_complete_at_once() {
         assert!(shown.contains("Faults injected: crash-stop"), "{shown}");
     }
     press(&mut state, KeyCode::Enter);
-    let lab = state.lab.as_ref().expect("a run is open");
+    let lab = state.lab().expect("a run is open");
     assert!(lab.name.contains("raft without "), "{}", lab.name);
 }
 
@@ -212,6 +211,6 @@ fn board_can_be_closed_while_computing() {
         letter(&mut state, board);
         app::tick(&mut state, 30_000, &mut || true);
         press(&mut state, KeyCode::Esc);
-        assert!(state.overlay.is_none() && !state.is_busy());
+        assert!(!state.stack.has_overlay() && !state.is_busy());
     }
 }

@@ -57,9 +57,9 @@ fn the_lab_shows_the_violation_and_seeks_back_to_before_it() {
 fn a_restart_keeps_the_protocol_and_sharing_is_refused() {
     let mut state = opened();
     faultlab::testing::app::perform(&mut state, Command::Share);
-    assert!(state.overlay.is_none() && state.toast.is_some(), "it cannot be shared");
+    assert!(!state.stack.has_overlay() && state.toast.is_some(), "it cannot be shared");
     app::perform(&mut state, Command::Again);
-    let mut again = state.lab.as_ref().expect("a run is open").session().clone();
+    let mut again = state.lab().expect("a run is open").session().clone();
     assert_eq!(again.position().steps, 0);
     again.advance_to(END, u64::MAX);
     assert_eq!(again.digest(), played().digest());

@@ -7,7 +7,8 @@ use faultlab::testing::State;
 use faultlab::testing::app::{self, draw};
 use faultlab::testing::input::Code;
 use faultlab::testing::input::command::{Arrow, Command};
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::lab::guidance::NoGuide;
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab_lab::scenario::builtin;
 use faultlab_lab::{RunCommand, read_scenario};
 use faultlab_protocols::faults::{FaultSpec, Target};
@@ -22,12 +23,12 @@ fn leader_crashed() -> State {
     let mut state = State::new(StartScreen::lab(scenario, 1, name), StartupOptions::default());
     advance(&mut state, Span::secs(1));
     let fault = FaultSpec::CrashStop { node: Target::Leader };
-    state.lab.as_mut().unwrap().apply(RunCommand::Inject { fault, heal_after: None });
+    state.lab_mut().unwrap().apply(RunCommand::Inject { fault, heal_after: None }, &mut NoGuide);
     state
 }
 
 fn advance(state: &mut State, span: Span) {
-    let lab = state.lab.as_mut().unwrap();
+    let lab = state.lab_mut().unwrap();
     lab.run.running = false;
     lab.simulate_to(lab.session().clock() + span, u64::MAX);
     lab.refresh();
@@ -77,13 +78,13 @@ fn the_open_panel_follows_a_crash_from_its_error_to_its_failure() {
 fn a_selected_step_leads_to_its_moment_and_back() {
     let mut state = leader_crashed();
     advance(&mut state, Span::secs(1));
-    let clock = |state: &State| state.lab.as_ref().unwrap().session().position().at;
+    let clock = |state: &State| state.lab().unwrap().session().position().at;
     let before = clock(&state);
     app::perform(&mut state, Command::Why);
     screen(&mut state, (80, 24));
     app::perform(&mut state, Command::Move(Arrow::Up));
     app::perform(&mut state, Command::Open);
-    let session = state.lab.as_ref().unwrap().session();
+    let session = state.lab().unwrap().session();
     assert!(clock(&state) < before && clock(&state) >= session.faults()[0].0.at);
     app::perform(&mut state, Command::PreviousMilestone);
     assert_eq!(clock(&state), before);

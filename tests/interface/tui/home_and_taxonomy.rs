@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use faultlab::testing::State;
-use faultlab::testing::app::touch_buttons::Button;
-use faultlab::testing::app::{self, controllers, draw};
+use faultlab::testing::app::{self, draw, open};
 use faultlab::testing::input::{Code, Event, Key, Mouse, fault_keys};
-use faultlab::testing::screen_context::startup_options::{HomeEntry, StartScreen, StartupOptions};
-use faultlab::testing::screen_context::{OpenScreen, builtin_content};
+use faultlab::testing::screen::builtin_content;
+use faultlab::testing::screen::buttons::Button;
+use faultlab::testing::screen::startup_options::{HomeEntry, StartScreen, StartupOptions};
 use faultlab_course::lessons::{LessonProgress, read_lesson};
 use faultlab_lessons::{COURSE, LESSONS};
 use faultlab_protocols::faults::{self, FAULTS};
@@ -32,7 +32,7 @@ pub(super) fn at_home(size: (u16, u16)) -> State {
     };
     let mut state = State::new(StartScreen::Home, options);
     state.size = size;
-    controllers::open_home_selection::list(&mut state);
+    open::home_entries::list(&mut state);
     state
 }
 
@@ -68,8 +68,8 @@ fn click(state: &mut State, text: &str) {
 }
 
 fn run_name(state: &State) -> &str {
-    assert_eq!(state.open_screen, OpenScreen::Lab);
-    let Some(lab) = &state.lab else {
+    assert!(!state.stack.is_home());
+    let Some(lab) = state.lab() else {
         let area = Rect::new(0, 0, 80, 24);
         let mut buffer = Buffer::empty(area);
         draw::draw(state, area, &mut buffer);
@@ -127,10 +127,10 @@ fn a_returning_user_sees_where_they_left_off() {
     let done = LessonProgress { finished: 1, ..LessonProgress::default() };
     let begun = LessonProgress { reached: 2, ..LessonProgress::default() };
     let mut progress = BTreeMap::from([(LESSONS[0].0.to_owned(), done)]);
-    state.home.listed = Some(listed(&progress));
+    state.home_mut().listed = Some(listed(&progress));
     shows(&mut state, ["●○○○○○○○○○○○○○", "next: 2 Crash-stop"]);
     progress.insert(LESSONS[1].0.to_owned(), begun);
-    state.home.listed = Some(listed(&progress));
+    state.home_mut().listed = Some(listed(&progress));
     shows(&mut state, ["resume: 2 Crash-stop", "follower"]);
     press(&mut state, "down enter");
     shows(&mut state, ["1 Fault, error, failure ✓", "►  2 Crash-stop", "Break it: too many"]);
@@ -178,11 +178,11 @@ fn the_lists_open_by_arrows_and_by_clicks() {
     shows(&mut state, ["Resume", " n1 ", " n3 "]);
     click(&mut state, "Teach");
     press(&mut state, "enter H esc");
-    assert!(state.presenter.is_some());
+    assert!(state.presenter().is_some());
     press(&mut state, "H");
     click(&mut state, "Teach");
     click(&mut state, "End the talk");
-    assert!(state.presenter.is_none());
+    assert!(state.presenter().is_none());
 }
 
 #[test]
@@ -241,11 +241,11 @@ fn the_taxonomy_shows_all_classes_and_injects_each_into_a_cluster_with_a_leader(
         state.size = (80, 24);
         shows(&mut state, [format!("injected {count} of 9").as_str()]);
         press(&mut state, "enter");
-        let lab = state.lab.as_ref().expect("a run is open");
+        let lab = state.lab().expect("a run is open");
         let [(fault, _)] = &lab.run.faults[..] else { panic!("one fault: {:?}", lab.run.faults) };
         let default = fault_keys::variants(digit).next().expect("each class has a variant");
         assert_eq!(faults::describe::variant(&fault.spec).name, default.name);
-        assert!(lab.run.running && state.overlay.is_none());
+        assert!(lab.run.running && !state.stack.has_overlay());
         assert!(lab.run.snapshot.nodes.iter().any(|node| node.status.leader.is_some()));
     }
 }
@@ -255,7 +255,7 @@ fn the_taxonomy_shows_all_classes_and_injects_each_into_a_cluster_with_a_leader(
 fn the_taxonomy_leads_to_lessons_the_incident_and_the_lattice() {
     let mut state = at_home((120, 36));
     press(&mut state, "T 5 i");
-    assert!(state.lab.is_none(), "no incident shows a gray failure");
+    assert!(state.lab().is_none(), "no incident shows a gray failure");
     press(&mut state, "l");
     assert_eq!(run_name(&state), "all-green");
     press(&mut state, "T");
@@ -299,7 +299,7 @@ fn the_details_list_the_nine_classes_and_the_menu_lists_every_variant() {
     }
     press(&mut state, "3");
     click(&mut state, "receive omission");
-    let lab = state.lab.as_ref().expect("a run is open");
+    let lab = state.lab().expect("a run is open");
     assert_eq!(faults::describe::variant(&lab.run.faults[0].0.spec).name, "receive omission");
 }
 
@@ -317,7 +317,7 @@ fn the_variant_menu_asks_a_question_and_hides_the_keys_of_the_lab() {
         assert_eq!(buffer[(1, 0)].modifier, ratatui::style::Modifier::DIM);
         press(&mut state, "w 9");
         click(&mut state, "fsync disabled");
-        let lab = state.lab.as_ref().expect("a run is open");
+        let lab = state.lab().expect("a run is open");
         assert_eq!(faults::describe::variant(&lab.run.faults[0].0.spec).name, "disk wiped");
         assert_eq!(faults::describe::variant(&lab.run.faults[1].0.spec).letter, 'n');
     }

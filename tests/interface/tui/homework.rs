@@ -2,10 +2,9 @@
 
 #![allow(clippy::unwrap_used)]
 
-use faultlab::testing::app::state::Overlay;
 use faultlab::testing::input::keymap::parse;
-use faultlab::testing::screen_context::builtin_content;
-use faultlab::testing::screen_context::startup_options::{Shared, StartupOptions};
+use faultlab::testing::screen::builtin_content;
+use faultlab::testing::screen::startup_options::{Shared, StartupOptions};
 use faultlab::testing::views::view_inputs::Selection;
 use faultlab::testing::{State, app};
 use faultlab_course::talks;
@@ -19,12 +18,13 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
 use crate::common::text;
+use faultlab::testing::lab::dialogs::share::Share;
 
 const READ_INDEX_OFF: &str = "M down down enter esc";
 const FSYNC_OFF: &str = "M down down down down enter esc";
 
 fn wait(state: &mut State, millis: u64) {
-    let lab = state.lab.as_mut().unwrap();
+    let lab = state.lab_mut().unwrap();
     lab.simulate_to(lab.session().clock() + Span::millis(millis), u64::MAX);
     lab.refresh();
 }
@@ -38,8 +38,7 @@ fn play(talk: &str, groups: &[&str], mut pause_ms: impl FnMut() -> u64) -> State
         for key in keys.split(' ') {
             match key.strip_prefix('n') {
                 Some(node) => state
-                    .lab
-                    .as_mut()
+                    .lab_mut()
                     .unwrap()
                     .select(Selection::Member(Address::Node(node.parse().unwrap()))),
                 None => _ = app::input(&mut state, parse(key).unwrap()),
@@ -53,9 +52,7 @@ fn play(talk: &str, groups: &[&str], mut pause_ms: impl FnMut() -> u64) -> State
 /// Returns why `grade` would fail the run.
 fn lacks(talk: &str, state: &State) -> Option<String> {
     let homework = talks::find(talk).unwrap().unwrap().homework;
-    mark(&Replay::of(state.lab.as_ref().unwrap().session()), &homework.unwrap())
-        .unwrap()
-        .failure_reason
+    mark(&Replay::of(state.lab().unwrap().session()), &homework.unwrap()).unwrap().failure_reason
 }
 
 fn words(state: &mut State) -> String {
@@ -123,7 +120,7 @@ fn another_protocol_gets_no_hint_about_raft() {
         State::new(builtin_content::named(&homework.scenario).unwrap(), StartupOptions::default());
     wait(&mut state, 700);
     app::input(&mut state, parse("1").unwrap());
-    let replay = Replay::of(state.lab.as_ref().unwrap().session());
+    let replay = Replay::of(state.lab().unwrap().session());
     let reason = mark(&replay, &homework).unwrap().failure_reason.unwrap();
     assert!(!reason.contains("acknowledged") && !reason.contains("leader"), "{reason}");
 }
@@ -144,7 +141,7 @@ fn top_row(state: &mut State) -> Option<bool> {
 /// Presses `s`, and returns the token that it shows.
 fn hand_in(state: &mut State) -> Option<String> {
     press(state, "s");
-    let Some(Overlay::Share(shared)) = &state.overlay else { return None };
+    let shared = &state.stack.get::<Share>()?.shared;
     let token = shared.token.clone();
     press(state, "esc");
     Some(token)
@@ -192,7 +189,7 @@ fn the_top_row_agrees_with_grade_after_any_keys() {
         let mut state = play(talk, solution, || 150);
         let mut history = Vec::new();
         for _ in 0..12 {
-            let session = state.lab.as_ref().unwrap().session();
+            let session = state.lab().unwrap().session();
             let millis = random.random_range(0..=session.frontier().at.0 / 1_000);
             let rewind = format!("g {} m s enter", millis.to_string().chars().join(" "));
             let keys =
@@ -219,7 +216,7 @@ fn the_top_row_agrees_with_grade_after_any_keys() {
             let mut reopened = State::new(start, StartupOptions::default());
             assert_eq!(top_row(&mut reopened), Some(is_solved), "{context}");
 
-            let session = state.lab.as_ref().unwrap().session();
+            let session = state.lab().unwrap().session();
             let cases = [true, session.in_past(), !session.branches().is_empty()];
             for (count, applies) in compared[usize::from(is_solved)].iter_mut().zip(cases) {
                 *count += u32::from(applies);

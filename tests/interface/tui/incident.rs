@@ -3,11 +3,11 @@
 
 use faultlab::testing::State;
 use faultlab::testing::app::talk_rehearsal::{self, KeyTiming};
-use faultlab::testing::app::touch_buttons::Button;
 use faultlab::testing::app::{self, draw};
 use faultlab::testing::input::Code;
-use faultlab::testing::screen_context::builtin_content;
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::screen::builtin_content;
+use faultlab::testing::screen::buttons::Button;
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab_course::talks;
 use faultlab_support::share;
 use ratatui::buffer::{Buffer, Cell};
@@ -396,7 +396,7 @@ fn any_minute_is_shown_before_it_is_simulated() {
     hurry("g 2 1 : 1 7 enter", "12 announced");
     hurry("1", "has yet to reach this minute");
     hurry("= 9 enter end", "not over by 23:00");
-    let session = state.lab.as_ref().expect("it is open").session();
+    let session = state.lab().expect("it is open").session();
     assert!(session.clock().0 < 1_000_000 && session.commands().is_empty());
 }
 

@@ -1,19 +1,20 @@
 //! Tests that every screen follows the keymap, has help and search, and ignores keys while hidden.
 
-use faultlab::testing::app::controllers::{design, on_call, open_home_selection};
-use faultlab::testing::app::state::Overlay;
+use faultlab::testing::app::open::{design, home_entries, on_call};
 use faultlab::testing::app::{self, draw};
 use faultlab::testing::input::command::Command;
 use faultlab::testing::input::keymap::{Keymap, parse};
 use faultlab::testing::input::{Code, Event, Key, Modifiers, Mouse};
-use faultlab::testing::screen_context::{OpenScreen, builtin_content};
-use faultlab::testing::talk::presenter::Presenter;
+use faultlab::testing::screen::builtin_content;
+use faultlab::testing::screen::startup_options::TalkStart;
 use faultlab::testing::{StartScreen, StartupOptions, State};
 use faultlab_course::talks;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
 use crate::common::text;
+use faultlab::testing::help::Help;
+use faultlab::testing::search::Palette;
 
 /// Each entry is a link, and the keys that lead from there through one screen after another.
 const TOURS: [(&str, &[&str]); 8] = [
@@ -33,13 +34,13 @@ fn open(link: &str, options: StartupOptions) -> State {
         "exercise" => StartScreen::Lesson("silence-five".to_owned()),
         "talk" => {
             let talk = talks::find("silence").and_then(Result::ok).expect("it is built in");
-            StartScreen::Talk(Box::new(Presenter::new("silence".to_owned(), talk)))
+            StartScreen::Talk(Box::new(TalkStart::new("silence".to_owned(), talk)))
         }
         _ => builtin_content::named(link).unwrap_or(StartScreen::Home),
     };
     let list_home_entries = || builtin_content::scenarios().into_iter().take(3).collect();
     let mut state = State::new(start, StartupOptions { list_home_entries, ..options });
-    open_home_selection::list(&mut state);
+    home_entries::list(&mut state);
     let opened =
         on_call::open_link(&mut state, link).or_else(|| design::open_link(&mut state, link));
     assert!(opened.is_none_or(|it| it.is_ok()));
@@ -56,7 +57,7 @@ fn with_keys(keymap: &str) -> StartupOptions {
 
 /// Waits for a case or a design, but leaves a run where it is.
 fn compute(state: &mut State) {
-    while state.lab.is_none() && state.is_busy() {
+    while state.lab().is_none() && state.is_busy() {
         app::tick(state, 33_000, &mut || false);
     }
 }
@@ -99,7 +100,7 @@ fn check_help_and_search(state: &mut State, screen: &str, [help, search]: [&str;
     }
     assert!(press(state, search).contains("Search"), "{screen}");
     assert!(press(state, "f1").contains("Help") || help != "? f1", "{screen}");
-    while matches!(state.overlay, Some(Overlay::Help(_) | Overlay::Palette(_))) {
+    while state.stack.top_is::<Help>() || state.stack.top_is::<Palette>() {
         press(state, "esc");
     }
     assert_eq!(press(state, ""), screen);
@@ -136,7 +137,7 @@ fn every_screen_follows_the_keymap_and_spells_its_arrows_in_ascii() {
         for former in ["?", "f1", ":", "q"] {
             press(state, former);
             assert!(
-                !state.quit && state.toast.take().is_some() || state.overlay.is_some(),
+                !state.quit && state.toast.take().is_some() || state.stack.has_overlay(),
                 "{screen}"
             );
             state.toast = None;
@@ -187,18 +188,14 @@ fn the_search_finds_a_screens_own_commands_and_a_run_opens_in_front_of_it() {
     let form = press(&mut state, "enter 1 enter enter");
     assert!(press(&mut state, ": h i n t enter").contains("Hint 1"));
     app::perform(&mut state, Command::Listed(0));
-    assert!(state.lab.is_some());
+    assert!(state.lab().is_some());
     assert_eq!(press(&mut state, "esc"), form);
     assert!(press(&mut state, "H").contains("design briefs"));
     assert_eq!(press(&mut state, "esc"), form);
     press(&mut state, "H");
     app::perform(&mut state, Command::Listed(0));
     press(&mut state, "esc");
-    assert_eq!(
-        state.open_screen,
-        OpenScreen::Home,
-        "a run from the home screen replaces the design"
-    );
+    assert!(state.stack.is_home(), "a run from the home screen replaces the design");
 }
 
 #[test]
@@ -210,7 +207,7 @@ fn help_and_search_return_to_a_table_and_only_the_quit_key_stops_at_it() {
     assert_eq!(state.theme.name, "light");
     assert_eq!(press(&mut state, "shift-down up"), table);
     press(&mut state, "q");
-    assert!(state.overlay.is_none() && !state.quit);
+    assert!(!state.stack.has_overlay() && !state.quit);
     press(&mut state, "t : q u i t enter");
     assert!(state.quit);
     state.quit = false;
@@ -236,7 +233,7 @@ fn a_character_typed_with_alt_graph_is_the_plain_key() {
 #[test]
 fn single_steps_and_the_protocol_menu_have_names_and_keys() {
     let mut state = open("leader-crash", StartupOptions::default());
-    let moves = |state: &State| state.lab.as_ref().map(|lab| lab.session().position().steps);
+    let moves = |state: &State| state.lab().map(|lab| lab.session().position().steps);
     for (name, key, expected) in
         [("next-single", '>', 1), ("previous-single", '<', 0), ("protocol", 'P', 0)]
     {

@@ -2,16 +2,15 @@
 //! explain why.
 
 use crossterm::event::KeyCode;
-use faultlab::testing::lab::exercise_controller::ExerciseController;
+use faultlab::testing::exercise::ExerciseScreen;
 use faultlab::testing::{State, app};
 use faultlab_course::lessons::Input;
 use faultlab_lessons::LESSONS;
 
 use crate::common::{open_former as begin, press, text};
 
-fn guide(state: &State) -> &ExerciseController {
-    let lab = state.lab.as_ref().expect("a run is open");
-    lab.exercise.as_ref().expect("a lesson leads through it")
+fn guide(state: &State) -> &ExerciseScreen {
+    state.stack.get().expect("a lesson is open")
 }
 
 /// Ticks until the lesson's playback stops.
@@ -85,7 +84,7 @@ fn the_experiment_is_locked_until_the_prediction_is_made() {
     let message = state.toast.as_ref().expect("a locked key says why").text.clone();
     assert!(message.contains("make a prediction"), "{message}");
     assert!(text(&mut state, 120, 36).contains("make a prediction"));
-    assert!(state.lab.as_ref().is_some_and(|lab| lab.session().faults().is_empty()));
+    assert!(state.lab().is_some_and(|lab| lab.session().faults().is_empty()));
     // The first digit key picks an answer, and the second picks a confidence level. Only after that
     // do digit keys inject faults.
     press(&mut state, KeyCode::Char('1'));
@@ -94,7 +93,7 @@ fn the_experiment_is_locked_until_the_prediction_is_made() {
     press(&mut state, KeyCode::Char('2'));
     assert!(text(&mut state, 120, 36).contains("or a letter"));
     press(&mut state, KeyCode::Char('f'));
-    assert!(state.lab.as_ref().is_some_and(|lab| lab.session().faults().len() == 1));
+    assert!(state.lab().is_some_and(|lab| lab.session().faults().len() == 1));
 }
 
 /// Skips through a lesson, and returns the screen of each step as it begins and ends.
@@ -107,7 +106,7 @@ fn screens(lesson: &str, (width, height): (u16, u16)) -> Vec<String> {
         }
         let can_skip = guide(&state).page.offers.iter().any(|offer| offer.input == Input::Skip);
         press(&mut state, if can_skip { KeyCode::Char('x') } else { KeyCode::Enter });
-        if state.overlay.is_some() {
+        if state.stack.has_overlay() {
             press(&mut state, KeyCode::Enter);
         }
     }
@@ -142,7 +141,7 @@ fn a_term_is_looked_up_without_leaving_the_lesson() {
     let glossary = text(&mut state, 80, 24);
     assert!(glossary.contains("fencing token") && glossary.contains("Glossary"), "{glossary}");
     press(&mut state, KeyCode::Enter);
-    assert!(state.overlay.is_none() && guide(&state).page == page);
+    assert!(!state.stack.has_overlay() && guide(&state).page == page);
 }
 
 #[test]
@@ -174,7 +173,7 @@ fn question_shows_the_run_but_hides_its_verdict() {
 
 #[test]
 fn experiments_before_answering_are_undone() {
-    let clock = |state: &State| state.lab.as_ref().expect("a run is open").session().clock();
+    let clock = |state: &State| state.lab().expect("a run is open").session().clock();
     let mut state = begin("name-no-successor");
     let asked = clock(&state);
     press(&mut state, KeyCode::Char('c'));
@@ -194,7 +193,7 @@ fn arrow_keys_reach_every_node_in_a_lesson_diagram() {
     }
     let mut select = |_| {
         press(&mut state, KeyCode::Right);
-        state.lab.as_ref().and_then(|lab| lab.target_node())
+        state.lab().and_then(|lab| lab.target_node())
     };
     assert_eq!((0..5).filter_map(&mut select).collect::<std::collections::BTreeSet<_>>().len(), 5);
 }

@@ -1,11 +1,9 @@
 //! Reads the keys that each screen offers off that screen, and tries them all.
 
 use faultlab::testing::State;
-use faultlab::testing::app::state::Overlay;
 use faultlab::testing::app::{self, draw};
 use faultlab::testing::input::keymap::parse;
 use faultlab::testing::input::{Event, Mouse};
-use faultlab::testing::overlays::modal_prompts::Prompt;
 use faultlab::testing::widgets::theme::StyleRole;
 use faultlab_lab::{Replay, Session};
 use faultlab_sim::{ClientReport, EventKind, ProcessState, Record};
@@ -16,6 +14,7 @@ use ratatui::style::Modifier;
 
 use super::common_keys::{EXAM, SCREENS, open, play, settle};
 use super::home_and_taxonomy::{press, screen, shows};
+use faultlab::testing::lab::comparison::menu::ComparisonMenu;
 
 /// The lab as opened from elsewhere, and manual mode.
 const LABS: [(&str, &str, &str); 11] = [
@@ -50,7 +49,7 @@ fn visit(what: &str, keys: &str) -> State {
     state.options.reduced_motion = true;
     let is_there = |_| {
         play(&mut state, "pagedown");
-        let stop = state.presenter.as_ref().expect("a talk").stop;
+        let stop = state.presenter().expect("a talk").stop;
         app::talk_rehearsal::capture(&state, stop).verdict.eq_ignore_ascii_case(headline)
     };
     assert!((0..40).any(is_there), "{headline}");
@@ -68,8 +67,7 @@ fn frame(state: &mut State) -> Buffer {
 fn outcome(state: &mut State) -> (Buffer, String) {
     settle(state);
     state.toast = None;
-    let run =
-        state.lab.as_ref().map(|it| (it.run.speed, it.run.selection, it.session().position()));
+    let run = state.lab().map(|it| (it.run.speed, it.run.selection, it.session().position()));
     (frame(state), format!("{run:?} {} {}", state.quit, state.is_busy()))
 }
 
@@ -161,7 +159,7 @@ fn every_key_of_the_footer_and_the_help_works_and_the_footer_can_be_clicked() {
         };
         let mut state = fresh();
         let (shown, clickable) = (shows(&mut state, [text]), footer(&mut state));
-        let is_prompt = matches!(state.overlay, Some(Overlay::Prompt(_)));
+        let is_prompt = state.stack.has_prompt();
         let mut all =
             [clickable.clone(), if is_prompt { Vec::new() } else { help(&mut state) }].concat();
         assert!(
@@ -201,7 +199,7 @@ fn every_key_of_the_footer_and_the_help_works_and_the_footer_can_be_clicked() {
 
 fn comparisons(state: &mut State) -> Vec<String> {
     play(state, "=");
-    let Some(Overlay::Prompt(Prompt::Comparison { items, .. })) = &state.overlay else {
+    let Some(ComparisonMenu { rows: items, .. }) = state.stack.get() else {
         panic!("{}", screen(state))
     };
     items.iter().map(ToString::to_string).collect()
@@ -214,7 +212,7 @@ fn run_for(state: &mut State, frames: usize) {
 }
 
 fn other_run(state: &State) -> Option<&Session> {
-    Some(&state.lab.as_ref()?.comparison.as_ref()?.run.session)
+    Some(&state.lab()?.comparison.as_ref()?.run.session)
 }
 
 /// Answers a number's row with its present value plus one in the last digit.
@@ -242,7 +240,7 @@ fn every_comparison_opens_and_runs() {
             if let Some((_, present)) = name.split_once("(now ") {
                 give_another_value(&mut state, present.trim_end_matches(')'));
             }
-            if state.lab.as_ref().is_some_and(|it| !it.run.running) {
+            if state.lab().is_some_and(|it| !it.run.running) {
                 press(&mut state, "space");
             }
             let [early, late] = [0, 1].map(|_| {
@@ -269,8 +267,7 @@ fn a_slide_is_compared_with_another_protocol_under_the_same_faults() {
         let row = comparisons(&mut state).iter().position(|it| it == other).expect(other);
         play(&mut state, &format!("home {} enter + + + +", "down ".repeat(row)));
         run_for(&mut state, 80);
-        let runs =
-            [state.lab.as_ref().expect("a run").session(), other_run(&state).expect("it is open")];
+        let runs = [state.lab().expect("a run").session(), other_run(&state).expect("it is open")];
         let [own, others] =
             runs.map(|run| run.faults().into_iter().map(|it| it.0.spec).collect::<Vec<_>>());
         assert!(!own.is_empty() && own.len() == others.len(), "{own:?} {others:?}");
@@ -288,7 +285,7 @@ fn a_crashed_node_restarts_with_or_without_its_disk() {
     {
         for (letter, forgets) in [("w", true), ("k", false)] {
             let mut state = visit(what, keys);
-            let lab = state.lab.as_mut().expect("a run");
+            let lab = state.lab_mut().expect("a run");
             let down = lab
                 .run
                 .snapshot
@@ -298,7 +295,7 @@ fn a_crashed_node_restarts_with_or_without_its_disk() {
                 .expect("a crash");
             lab.select(faultlab::testing::Selection::Member(lab.run.snapshot.nodes[down].address));
             play(&mut state, &format!("2 {letter}"));
-            let lab = state.lab.as_ref().expect("a run");
+            let lab = state.lab().expect("a run");
             assert_eq!(lab.run.snapshot.nodes[down].process_state, ProcessState::Up);
             let lost = lab
                 .session()
@@ -378,7 +375,7 @@ fn a_node_is_not_restarted_while_its_zone_is_down() {
     play(&mut state, "left 1 7 7");
     press(&mut state, "2 w");
     shows(&mut state, ["heal F1 and F2 with 0"]);
-    assert_eq!(state.lab.as_ref().map(|it| it.session().commands().len()), Some(2));
+    assert_eq!(state.lab().map(|it| it.session().commands().len()), Some(2));
 }
 
 #[test]
@@ -392,7 +389,7 @@ fn enter_takes_a_request_through_a_service_graph() {
             }
             play(&mut state, "enter");
         }
-        let run = state.lab.as_ref().expect("a run").session();
+        let run = state.lab().expect("a run").session();
         let is_response =
             |it: &Record| matches!(it.what, EventKind::Client(ClientReport::Returned { .. }));
         assert!(run.newest_records().any(is_response), "{name}");
@@ -445,7 +442,7 @@ fn a_fault_in_manual_mode_does_not_wait_for_a_leader() {
         let mut state = open(name, "m");
         for (keys, crashed) in [("1", 1), ("2 w", 0)] {
             play(&mut state, keys);
-            let nodes = &state.lab.as_ref().expect("a run").run.snapshot.nodes;
+            let nodes = &state.lab().expect("a run").run.snapshot.nodes;
             assert_eq!(
                 nodes.iter().filter(|it| it.process_state == ProcessState::Down).count(),
                 crashed,

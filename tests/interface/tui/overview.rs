@@ -5,7 +5,8 @@ use faultlab::testing::State;
 use faultlab::testing::app::{self, draw, talk_rehearsal};
 use faultlab::testing::input::command::Command;
 use faultlab::testing::input::{Code, Event, Mouse};
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::lab::guidance::NoGuide;
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab_lab::scenario::builtin;
 use faultlab_lab::{Origin, read_scenario};
 use faultlab_protocols::faults::FAULTS;
@@ -38,7 +39,7 @@ fn open(name: &str, seed: u64) -> State {
 }
 
 fn advance(state: &mut State, millis: u64) {
-    let lab = state.lab.as_mut().expect("an open run");
+    let lab = state.lab_mut().expect("an open run");
     lab.simulate_to(lab.session().clock() + Span::millis(millis), 20_000);
     lab.refresh();
     state.toast = None;
@@ -67,7 +68,7 @@ impl Frame {
         Frame {
             text: rows.join("\n"),
             rows: rows.iter().map(|row| row.chars().collect()).collect(),
-            headline: talk_rehearsal::verdict(state.lab.as_ref().expect("an open run")),
+            headline: talk_rehearsal::verdict(state),
         }
     }
 
@@ -152,8 +153,8 @@ fn every_variant_is_named_beside_its_class() {
     let variants = FAULTS.iter().flat_map(|class| class.variants.iter().map(move |v| (class, v)));
     for (class, variant) in variants {
         let mut state = open("steady", 1);
-        let lab = state.lab.as_mut().expect("an open run");
-        lab.inject(variant);
+        let lab = state.lab_mut().expect("an open run");
+        lab.inject(variant, &mut NoGuide);
         if lab.session().faults().is_empty() {
             assert_eq!(variant.name, "region", "only this needs a second region");
             continue;
@@ -207,10 +208,10 @@ fn the_why_panel_names_the_error_that_the_overview_shows() {
         let mut state = open(name, 1);
         press(&mut state, keys);
         advance(&mut state, 1_000);
-        state.lab.as_mut().expect("an open run").run.running = false;
+        state.lab_mut().expect("an open run").run.running = false;
         let shown = Frame::of(&mut state, SIZES[3]).lanes()[1].to_lowercase();
         press(&mut state, "w");
-        while state.lab.as_ref().is_some_and(|lab| lab.analysis.is_some()) {
+        while state.lab().is_some_and(|lab| lab.causes.analysis.is_some()) {
             app::tick(&mut state, 0, &mut || true);
         }
         press(&mut state, "d");
@@ -240,7 +241,7 @@ fn a_member_reports_silence_only_for_the_period_that_was_searched() {
 
 /// Asserts that the details view shows no outdated scenario title and cuts off no line.
 fn check_details(frame: &Frame, state: &State) {
-    let lab = state.lab.as_ref().expect("an open run");
+    let lab = state.lab().expect("an open run");
     if lab.run.faults.iter().any(|(fault, _)| fault.origin == Origin::User) {
         let title = &lab.session().scenario().title;
         frame.check(!frame.text.contains(title), "the title describes a different run");
@@ -258,7 +259,7 @@ fn check_overview(frame: &Frame, state: &State) {
     let [_, error, failure] = frame.lanes();
     let is_none = |name: &str| name.starts_with("None");
     frame.check(is_none(&failure) || !is_none(&error), "a failure needs an error");
-    let faults = state.lab.as_ref().map_or(0, |lab| lab.run.faults.len());
+    let faults = state.lab().map_or(0, |lab| lab.run.faults.len());
     match frame.headline.as_str() {
         // The lanes also keep the failures that followed earlier faults.
         "HEALTHY" | "TOLERATED" | "LATENT" | "FAILOVER" if faults <= 1 => {
@@ -269,7 +270,7 @@ fn check_overview(frame: &Frame, state: &State) {
         }
         _ => {}
     }
-    let lab = state.lab.as_ref().expect("an open run");
+    let lab = state.lab().expect("an open run");
     let is_queued = lab
         .run
         .snapshot
@@ -343,7 +344,7 @@ fn no_frame_of_a_random_run_contradicts_itself() {
                 0 | 1 => {
                     let variants = if is_clean { &outages } else { &all };
                     let (_, variant) = variants.choose(&mut random).expect("a variant");
-                    state.lab.as_mut().expect("an open run").inject(variant);
+                    state.lab_mut().expect("an open run").inject(variant, &mut NoGuide);
                 }
                 2 => press(&mut state, "0"),
                 3 if !is_clean => press(&mut state, "l"),
@@ -359,8 +360,7 @@ fn no_frame_of_a_random_run_contradicts_itself() {
             app::perform(&mut state, view);
             let frame = Frame::of(&mut state, size);
             check_any(&frame, !is_clean);
-            if view == Command::Details
-                && !state.lab.as_ref().is_some_and(|lab| lab.run.faults.is_empty())
+            if view == Command::Details && !state.lab().is_some_and(|lab| lab.run.faults.is_empty())
             {
                 check_details(&frame, &state);
             }
@@ -386,14 +386,14 @@ fn the_chain_blames_the_lost_disk_for_a_double_vote_and_not_the_partition() {
 }
 
 fn finish_reruns(state: &mut State) {
-    state.lab.as_mut().expect("an open run").run.running = false;
+    state.lab_mut().expect("an open run").run.running = false;
     while state.is_busy() {
         app::tick(state, 0, &mut || false);
     }
 }
 
 fn clock(state: &State) -> u64 {
-    state.lab.as_ref().expect("an open run").session().clock().0
+    state.lab().expect("an open run").session().clock().0
 }
 
 #[test]
@@ -423,7 +423,7 @@ fn the_first_three_keys_end_with_a_failure_and_its_cause() {
         }
         finish_reruns(&mut state);
         let frame = Frame::of(&mut state, SIZES[0]);
-        let chain = &state.lab.as_ref().expect("an open run").explanations[0];
+        let chain = &state.lab().expect("an open run").causes.chains[0];
         frame.check(
             !chain.failures.is_empty() && chain.faults.len() == 1,
             &format!("{frames} frames"),

@@ -4,23 +4,23 @@
 #![allow(clippy::unwrap_used)]
 
 use faultlab::testing::State;
-use faultlab::testing::app::touch_buttons::{self, Button};
-use faultlab::testing::app::{self, controllers};
+use faultlab::testing::app::{self};
 use faultlab::testing::input::Event;
 use faultlab::testing::input::keymap::{Keymap, parse};
-use faultlab::testing::screen_context::OpenScreen;
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::screen::buttons::{self, Button};
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions, TalkStart};
 use faultlab::testing::talk::presenter::Presenter;
 use faultlab_course::talks::{Phase, TalkPosition, Votes};
 use faultlab_sim::ProcessState;
 
 use crate::common::{FORMER_TALKS, former_talk, text};
+use faultlab::testing::talk::navigate;
 
 /// The position of the first audience question in the built-in talk `silence`.
 const QUESTION: TalkPosition = TalkPosition::slide_start(1);
 
 fn open(name: &str, stop: TalkPosition, keys: &str) -> State {
-    let mut show = Presenter::new(name.to_owned(), former_talk(name));
+    let mut show = TalkStart::new(name.to_owned(), former_talk(name));
     show.stop = stop;
     let keys = Some(("keys.ron".to_owned(), keys.to_owned()));
     State::new(
@@ -36,7 +36,7 @@ fn press(state: &mut State, keys: &str) {
 }
 
 fn show(state: &State) -> &Presenter {
-    state.presenter.as_ref().unwrap()
+    state.presenter().unwrap()
 }
 
 fn screen(state: &mut State) -> String {
@@ -53,7 +53,7 @@ fn remote_buttons_blank_the_screen_and_never_leave_the_talk() {
     for name in FORMER_TALKS {
         let mut state = open(name, TalkPosition::TITLE, "");
         for stop in former_talk(name).stops().take(4) {
-            controllers::navigate_talk::jump_to(&mut state, stop);
+            navigate::jump_to(&mut state, stop);
             let before = screen(&mut state);
             for (blanks, restores) in [(".", "."), ("b", "b"), (".", "esc"), ("b", "right")] {
                 press(&mut state, blanks);
@@ -88,7 +88,7 @@ fn an_experiment_has_the_keys_of_the_lab_and_ends_at_the_same_step() {
         press(&mut state, "x right . 1");
         assert!(screen(&mut state).contains("experiment"));
         press(&mut state, ends);
-        assert_eq!((state.open_screen, screen(&mut state)), (OpenScreen::Lab, before), "{ends}");
+        assert_eq!((state.stack.is_home(), screen(&mut state)), (false, before), "{ends}");
     }
 }
 
@@ -100,15 +100,11 @@ fn answering_never_injects_a_fault() {
         press(&mut state, keys);
         let shown = screen(&mut state);
         assert!(shown.contains("A  All of them") && shown.contains("C  The one"), "{shown}");
-        assert!(state.lab.as_ref().unwrap().session().commands().is_empty(), "{keys}");
+        assert!(state.lab().unwrap().session().commands().is_empty(), "{keys}");
     }
     let mut state = open("silence", QUESTION, "");
     press(&mut state, "pagedown 1 8 8");
-    assert_eq!(
-        state.lab.as_ref().unwrap().session().commands().len(),
-        1,
-        "only the talk's own fault"
-    );
+    assert_eq!(state.lab().unwrap().session().commands().len(), 1, "only the talk's own fault");
 }
 
 #[test]
@@ -118,7 +114,7 @@ fn a_fault_after_a_failover_targets_the_new_leader() {
         press(&mut state, "1");
         app::tick(&mut state, 33_000, &mut || true);
         press(&mut state, ". .");
-        let n3 = &state.lab.as_ref().unwrap().session().snapshot().nodes[2];
+        let n3 = &state.lab().unwrap().session().snapshot().nodes[2];
         assert_eq!(n3.process_state, ProcessState::Down, "step {beat}");
     }
 }
@@ -189,7 +185,7 @@ fn answers_and_explanations_are_whole_on_a_small_screen() {
         let mut state = open(name, TalkPosition::TITLE, "");
         for stop in talk.stops().filter(|stop| stop.phase == Phase::SlideEnd) {
             let Some(question) = &talk.slides[stop.slide].poll else { continue };
-            controllers::navigate_talk::jump_to(&mut state, stop);
+            navigate::jump_to(&mut state, stop);
             let shown = screen(&mut state).split_whitespace().collect::<Vec<_>>().join(" ");
             for answer in &question.answers {
                 assert!(shown.contains(answer.text()) && shown.contains(answer.why()), "{shown}");
@@ -215,7 +211,7 @@ fn talk_keys_can_be_rebound() {
 #[test]
 fn touch_buttons_move_through_a_talk() {
     let mut state = open("silence", TalkPosition::slide_end(0), "");
-    let buttons = touch_buttons::of(&state);
+    let buttons = buttons::of(&state);
     assert!(buttons.iter().all(|button| Button::parse_key(&button.key).is_some()), "{buttons:?}");
     press(&mut state, &buttons.iter().find(|button| button.label == "next").unwrap().key);
     assert_eq!(show(&state).stop, QUESTION);

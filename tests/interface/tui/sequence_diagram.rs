@@ -2,7 +2,7 @@
 
 use crossterm::event::KeyCode;
 use faultlab::testing::State;
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab_lab::MilestoneEvent;
 use faultlab_sim::{EventId, Instant};
 
@@ -12,19 +12,19 @@ use crate::common::{press, text};
 fn crashed() -> State {
     let mut state = State::new(StartScreen::Home, StartupOptions::default());
     state.open_first_run();
-    let lab = state.lab.as_mut().expect("a run is open");
+    let lab = state.lab_mut().expect("a run is open");
     lab.run.running = false;
     lab.simulate_to(Instant(286_000), u64::MAX);
     lab.refresh();
     press(&mut state, KeyCode::Char('1'));
-    let lab = state.lab.as_mut().expect("it is still open");
+    let lab = state.lab_mut().expect("it is still open");
     lab.simulate_to(Instant(6_000_000), u64::MAX);
     lab.refresh();
     state
 }
 
 fn selected(state: &State) -> Option<EventId> {
-    state.lab.as_ref().and_then(|lab| lab.run.event)
+    state.lab().and_then(|lab| lab.run.event)
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn scrolling_reaches_the_first_and_latest_events() {
 fn enter_expands_the_events_around_the_selected_row() {
     let mut state = crashed();
     press(&mut state, KeyCode::Char('c'));
-    let lab = state.lab.as_mut().expect("a run is open");
+    let lab = state.lab_mut().expect("a run is open");
     let stopped = lab
         .session()
         .milestones()

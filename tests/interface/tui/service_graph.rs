@@ -5,7 +5,7 @@ use faultlab::testing::State;
 use faultlab::testing::app::{self, draw, talk_rehearsal};
 use faultlab::testing::input::Code;
 use faultlab::testing::input::command::{Arrow, Command};
-use faultlab::testing::screen_context::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
 use faultlab_lab::read_scenario;
 use faultlab_sim::Instant;
 use ratatui::buffer::{Buffer, Cell};
@@ -49,7 +49,7 @@ fn open(services: &str, fault: &str, rest: &str) -> State {
 
 /// Advances the simulation to `second` and returns the screen's text.
 fn screen(state: &mut State, second: u64, size: (u16, u16)) -> String {
-    let lab = state.lab.as_mut().expect("an open run");
+    let lab = state.lab_mut().expect("an open run");
     lab.simulate_to(Instant(second * 1_000_000), u64::MAX);
     lab.refresh();
     let mut buffer = Buffer::empty(Rect::new(0, 0, size.0, size.1));
@@ -78,7 +78,7 @@ fn arrowheads(screen: &str) -> usize {
 }
 
 fn headline(state: &State) -> String {
-    talk_rehearsal::verdict(state.lab.as_ref().expect("an open run"))
+    talk_rehearsal::verdict(state)
 }
 
 #[track_caller]
@@ -110,7 +110,7 @@ fn a_small_screen_shows_a_neighbourhood_and_the_arrows_reach_every_service() {
         app::perform(&mut state, Command::Move(Arrow::Down));
         let screen = screen(&mut state, 2, SMALL);
         assert!(arrowheads(&screen) > 0 && screen.contains('▸'), "{screen}");
-        seen.insert(state.lab.as_ref().expect("an open run").run.selection);
+        seen.insert(state.lab().expect("an open run").run.selection);
     }
     assert_eq!(seen.len(), 12);
 }

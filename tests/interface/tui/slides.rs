@@ -4,11 +4,11 @@
 
 use std::collections::BTreeSet;
 
-use faultlab::testing::app::controllers::navigate_talk::jump_to;
 use faultlab::testing::app::talk_rehearsal::{KeyTiming, present, rehearse, surprises};
 use faultlab::testing::input::keymap::parse;
-use faultlab::testing::screen_context::builtin_content;
-use faultlab::testing::screen_context::startup_options::{Shared, StartupOptions};
+use faultlab::testing::screen::builtin_content;
+use faultlab::testing::screen::startup_options::{Shared, StartupOptions};
+use faultlab::testing::talk::navigate::jump_to;
 use faultlab::testing::{State, app};
 use faultlab_assets::TALKS;
 use faultlab_course::talks::{self, Phase, TalkPosition, read_talk};
@@ -18,6 +18,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::common::text;
+use faultlab::testing::lab::guidance::NoGuide;
 
 const TEMPLATE: &str = include_str!("../../../assets/start/talk.ron");
 
@@ -120,7 +121,7 @@ fn a_mistake_is_reported_at_its_slide() {
 #[test]
 fn an_answer_is_told_only_once_the_run_has_shown_it() {
     let mut state = open("talk/blocking/3");
-    assert_eq!(state.presenter.as_ref().unwrap().stop, TalkPosition::slide_start(2));
+    assert_eq!(state.presenter().unwrap().stop, TalkPosition::slide_start(2));
     let is_told = |state: &mut State| ["✓", "keep the key"].map(|it| words(state).contains(it));
     assert_eq!(is_told(&mut state), [false; 2]);
     let mut state = open("talk/silence/2");
@@ -148,7 +149,7 @@ fn every_textbook_moment_is_presented_with_all_its_captions() {
     for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/assets/moments")).unwrap() {
         let path = file.unwrap().path();
         let mut state = open(&format!("talk/{}", path.file_stem().unwrap().display()));
-        let talk = state.presenter.as_ref().unwrap().talk.clone();
+        let talk = state.presenter().unwrap().talk.clone();
         assert_eq!(rehearse(&talk, 1).1, [""; 0], "{}", talk.title);
         let said: String = talk.slides.iter().map(|it| it.caption.as_str()).collect();
         for line in std::fs::read_to_string(path).unwrap().lines().filter(|it| !it.contains("\"//"))
@@ -168,7 +169,7 @@ fn every_textbook_moment_is_presented_with_all_its_captions() {
 #[ignore = "slow"]
 fn every_lesson_is_presented_with_its_pictures() {
     for (name, _) in share(&faultlab_lessons::LESSONS[..faultlab_lessons::COURSE]) {
-        let talk = open(&format!("talk/{name}")).presenter.unwrap().talk;
+        let talk = open(&format!("talk/{name}")).presenter().unwrap().talk.clone();
         assert_eq!(surprises(&talk, &[]), [""; 0], "{name}");
         assert!(talk.slides.iter().filter(|it| it.poll.is_some()).count() >= 3, "{name}");
     }
@@ -182,9 +183,9 @@ fn keys_alone_make_five_slides_of_the_same_run() {
     let nodes = |session: &faultlab_lab::Session| {
         session.snapshot().nodes.iter().map(|it| it.process_state).collect::<Vec<_>>()
     };
-    let made = nodes(state.lab.as_ref().unwrap().session());
+    let made = nodes(state.lab().unwrap().session());
     press(&mut state, "s pagedown");
-    let talk = state.presenter.as_ref().unwrap().talk.clone();
+    let talk = state.presenter().unwrap().talk.clone();
     let headlines: Vec<_> = present(&talk, KeyTiming::Hurried, |_, _| {})
         .into_iter()
         .skip(1)
@@ -204,11 +205,14 @@ fn the_lab_shows_a_homework_and_whether_it_is_solved() {
             && shown.contains("FAILURE"),
         "{shown}"
     );
-    let lab = state.lab.as_mut().unwrap();
-    lab.apply(faultlab_lab::RunCommand::Set { switch: "read_index".to_owned(), on: false });
-    state.lab.as_mut().unwrap().refresh();
+    let lab = state.lab_mut().unwrap();
+    lab.apply(
+        faultlab_lab::RunCommand::Set { switch: "read_index".to_owned(), on: false },
+        &mut NoGuide,
+    );
+    state.lab_mut().unwrap().refresh();
     press(&mut state, "8 c");
-    state.lab.as_mut().unwrap().simulate_to(faultlab_sim::Instant(3_000_000), u64::MAX);
+    state.lab_mut().unwrap().simulate_to(faultlab_sim::Instant(3_000_000), u64::MAX);
     assert!(words(&mut state).contains("✓ SOLVED"));
     press(&mut state, "r r");
     assert!(words(&mut state).contains("NOT SOLVED"));
@@ -269,7 +273,7 @@ fn each_talk_ends_on_a_picture_and_its_homework() {
         ("facebook-2021", "CONCLUSIONS"),
     ] {
         let mut state = open(&format!("talk/{name}"));
-        let talk = state.presenter.as_ref().unwrap().talk.clone();
+        let talk = state.presenter().unwrap().talk.clone();
         jump_to(&mut state, talk.stops().next_back().unwrap());
         let shown = words(&mut state);
         assert!(shown.contains(drawn), "{shown}");
@@ -285,7 +289,7 @@ fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
     let mut with_leftovers = 0;
     for waited_ms in (600..1_000).step_by(23) {
         let mut state = open("two-phase-commit");
-        let lab = state.lab.as_mut().unwrap();
+        let lab = state.lab_mut().unwrap();
         lab.simulate_to(faultlab_sim::Instant(waited_ms * 1_000), u64::MAX);
         lab.refresh();
         press(&mut state, "m");

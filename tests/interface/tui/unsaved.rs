@@ -2,18 +2,18 @@
 
 #![allow(clippy::unwrap_used)]
 
-use faultlab::testing::app::controllers::{design, on_call};
-use faultlab::testing::app::state::Overlay;
+use faultlab::testing::app::open::{design, on_call};
 use faultlab::testing::input::keymap::parse;
-use faultlab::testing::overlays::modal_prompts::Prompt;
-use faultlab::testing::screen_context::builtin_content;
-use faultlab::testing::screen_context::startup_options::{Shared, StartScreen, StartupOptions};
+use faultlab::testing::screen::builtin_content;
+use faultlab::testing::screen::startup_options::{Shared, StartScreen, StartupOptions};
 use faultlab::testing::{State, app};
 use faultlab_lab::{Replay, RunCommand};
 use faultlab_sim::Instant;
 use faultlab_sim::rng::mix;
 
 use crate::common::text;
+use faultlab::testing::app::unsaved::Confirmation;
+use faultlab::testing::lab::dialogs::share::Share;
 
 fn open(link: &str) -> State {
     let share = |session: &_| Ok(Shared { token: Replay::of(session).to_token(), file: None });
@@ -44,11 +44,11 @@ fn manual_run() -> State {
 }
 
 fn commands(state: &State) -> Vec<(Instant, RunCommand)> {
-    state.lab.as_ref().map_or_default(|lab| lab.session().commands().to_vec())
+    state.lab().map_or_default(|lab| lab.session().commands().to_vec())
 }
 
 fn asks(state: &State) -> bool {
-    matches!(state.overlay, Some(Overlay::Prompt(Prompt::Leave(_))))
+    state.stack.top_is::<Confirmation>()
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn each_way_to_discard_a_run_asks_every_time() {
 
         let mut state = manual_run();
         press(&mut state, &format!("{keys} s"));
-        assert!(matches!(state.overlay, Some(Overlay::Share(_))), "{keys}");
+        assert!(state.stack.top_is::<Share>(), "{keys}");
         press(&mut state, &format!("esc {}", keys.trim_start_matches("d ")));
         assert!(state.quit || commands(&state) != made, "{keys}");
 

@@ -2,9 +2,7 @@
 
 use std::process::Command;
 
-use faultlab::testing::app::state::Overlay;
 use faultlab::testing::input::Event;
-use faultlab::testing::overlays::modal_prompts::Prompt;
 use faultlab::testing::views::view_inputs::{Pane, Selection};
 use faultlab::testing::{State, app};
 use faultlab_lab::{Replay, Session};
@@ -13,6 +11,7 @@ use faultlab_support::share;
 
 use super::common_keys::{open, play};
 use super::home_and_taxonomy::{press, screen, shows};
+use faultlab::testing::lab::comparison::menu::ComparisonMenu;
 
 const CLUSTERS: [&str; 14] = [
     "steady",
@@ -39,11 +38,11 @@ fn faultlab(words: &[&str]) -> String {
 }
 
 fn own(state: &State) -> &Session {
-    state.lab.as_ref().expect("a run is open").session()
+    state.lab().expect("a run is open").session()
 }
 
 fn other(state: &State) -> &Session {
-    let lab = state.lab.as_ref().expect("a run is open");
+    let lab = state.lab().expect("a run is open");
     &lab.comparison.as_ref().expect("a comparison is open").run.session
 }
 
@@ -76,7 +75,7 @@ fn words(state: &mut State) -> String {
 
 /// Lists the rows of the open menu of comparisons.
 fn rows(state: &mut State) -> Vec<String> {
-    let Some(Overlay::Prompt(Prompt::Comparison { items, .. })) = &state.overlay else {
+    let Some(ComparisonMenu { rows: items, .. }) = state.stack.get() else {
         panic!("{}", screen(state))
     };
     items.iter().map(ToString::to_string).collect()
@@ -159,7 +158,7 @@ fn a_wrong_value_gets_its_reason_at_once_and_loses_nothing() {
         assert_eq!(play(&mut state, "enter"), shown);
         play(&mut state, "esc");
         assert_eq!((own(&state).digest(), own(&state).commands().len()), before);
-        assert!(state.lab.as_ref().is_some_and(|lab| lab.comparison.is_none()));
+        assert!(state.lab().is_some_and(|lab| lab.comparison.is_none()));
     }
 }
 
@@ -188,7 +187,7 @@ fn the_changed_run_goes_on_replays_and_leads_back() {
         assert_eq!(own(&state).faults().len(), faults + 1, "{what}:\n{}", screen(&mut state));
         assert_replays(own(&state));
         play(&mut state, "esc");
-        if state.presenter.is_none() {
+        if state.presenter().is_none() {
             shows(&mut state, ["isn't saved"]);
             play(&mut state, "enter");
             assert_eq!(own(&state).digest(), earlier, "{what}");
@@ -310,7 +309,7 @@ fn a_split_puts_the_target_with_half_of_the_nodes() {
         // Paxos has nothing left to partition once it has chosen.
         let mut state = if name == "paxos-steady" { open(name, "space") } else { paused(name) };
         play(&mut state, keys);
-        let target = state.lab.as_ref().and_then(|lab| lab.target_node()).expect("a target");
+        let target = state.lab().and_then(|lab| lab.target_node()).expect("a target");
         play(&mut state, "8 s");
         let nodes = own(&state).scenario().nodes;
         let links = own(&state).snapshot().links;
@@ -386,7 +385,7 @@ fn a_stopped_clock_names_the_key_that_starts_it() {
         press(&mut state, "space");
         assert!(words(&mut state).contains("or press m to let it run"));
         press(&mut state, "m");
-        assert!(state.lab.as_ref().is_some_and(|lab| lab.run.running));
+        assert!(state.lab().is_some_and(|lab| lab.run.running));
     }
 }
 
@@ -405,7 +404,7 @@ fn slide(talk: &str, headline: &str) -> State {
     state.options.reduced_motion = true;
     for _ in 0..40 {
         play(&mut state, "pagedown");
-        let stop = state.presenter.as_ref().expect("a talk").stop;
+        let stop = state.presenter().expect("a talk").stop;
         if app::talk_rehearsal::capture(&state, stop).verdict.eq_ignore_ascii_case(headline) {
             return state;
         }

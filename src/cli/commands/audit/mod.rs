@@ -29,7 +29,7 @@ use crate::cli::{
     CliError, Result, core_count, exit_code, launch_tui, print, print_error, print_json_line,
     resolve_run_argument,
 };
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::screen::startup_options::StartScreen;
 
 /// If an audit is expected to take longer than this, it first prints an estimate.
 const QUIET_SECONDS_MAX: f64 = 20.0;

@@ -6,14 +6,16 @@
 
 use faultlab_sim::kernel::director::Waiting;
 
-use super::Text;
-use crate::tui::lab::exercise_controller::ExerciseController;
-use crate::tui::lab::remedy_search::NO_FIX;
+use super::{Text, fix};
+use crate::tui::exercise::ExerciseScreen;
+use crate::tui::incident::{self, IncidentPlayer};
+use crate::tui::lab::explanation::remedy_search::NO_FIX;
+use crate::tui::lab::manual::offers::NO_MESSAGE;
+use crate::tui::lab::manual::screen::ManualScreen;
 use crate::tui::lab::{Lab, NO_TOUR};
-use crate::tui::screen_context::front::Front;
-use crate::tui::screen_context::manual_offers::NO_MESSAGE;
-use crate::tui::screen_context::{Context, OpenScreen};
+use crate::tui::screen::{Context, NOT_HERE};
 use crate::tui::talk::presenter::Presenter;
+use crate::tui::talk::votes::is_vote_prompt_open;
 use crate::tui::views::view_inputs::{Pane, Selection};
 
 pub(super) type Requirement = fn(&Context<'_>) -> Result<(), Text>;
@@ -25,18 +27,18 @@ fn require(holds: bool, otherwise: Text) -> Result<(), Text> {
 }
 
 fn is_home(context: &Context<'_>) -> bool {
-    context.open_screen == OpenScreen::Home
+    context.stack.is_home()
 }
 
 /// Returns the run that commands act on.
 fn current_run<'a>(context: &Context<'a>) -> Result<&'a Lab, Text> {
     require(!is_home(context), "This works only in the lab. Open the lab first.")?;
-    context.lab.ok_or("No run is open.")
+    context.lab().ok_or("No run is open.")
 }
 
 /// Returns the lesson that runs in the lab, if there is one.
-pub(super) fn exercise<'a>(context: &Context<'a>) -> Option<&'a ExerciseController> {
-    current_run(context).ok()?.exercise.as_deref()
+pub(super) fn exercise<'a>(context: &Context<'a>) -> Option<&'a ExerciseScreen> {
+    context.get().filter(|_| !is_home(context))
 }
 
 pub(super) fn in_lab(context: &Context<'_>) -> Result<(), Text> {
@@ -48,7 +50,7 @@ pub(super) fn outside_home(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn in_talk(context: &Context<'_>) -> Result<(), Text> {
-    require(context.presenter.is_some(), "No talk is in progress.")
+    require(context.is_presenting(), "No talk is in progress.")
 }
 
 /// Only a cluster has textbook moments, which are built-in scripts for its protocol.
@@ -59,9 +61,9 @@ pub(super) fn has_moments(context: &Context<'_>) -> Result<(), Text> {
 
 /// Requires a run that can enter manual mode, in which the user delivers each message.
 pub(super) fn may_stop_clock(context: &Context<'_>) -> Result<(), Text> {
-    let is_incident = matches!(context.front, Front::Incident(_));
+    let is_incident = context.screen.is::<IncidentPlayer>();
     require(!is_incident, "Manual mode is part of the lab. Open the lab first.")?;
-    require(!current_run(context)?.is_in_talk(), "This does not work in a talk.")
+    require(!current_run(context)?.is_excerpt(), "This does not work in a talk.")
 }
 
 /// Leaving a slide can start the clock. Refuse the key of manual mode just afterwards, because a
@@ -75,13 +77,13 @@ pub(super) fn outside_exercise(context: &Context<'_>) -> Result<(), Text> {
     let is_exam = exercise(context).is_some_and(|exercise| exercise.tutor().withholds_feedback());
     require(!is_exam, "This does not work in the exam.")?;
     let reason = "This does not work in a lesson. Press Backspace to go back a step.";
-    require(!current_run(context)?.is_in_exercise(), reason)
+    require(!current_run(context)?.is_tutored(), reason)
 }
 
 /// Requires that the user may change the run now, for example by injecting a fault.
 pub(super) fn unlocked(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    if let Some(reason) = lab.exercise.as_deref().and_then(ExerciseController::locked) {
+    if let Some(reason) = exercise(context).and_then(ExerciseScreen::locked) {
         return Err(reason);
     }
     // While a comparison's other run is catching up, a command would block the screen until it has.
@@ -99,24 +101,22 @@ pub(super) fn can_begin_lab_experiment(context: &Context<'_>) -> Result<(), Text
 
 pub(super) fn may_go_on_in_other_run(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(
-        lab.controlling_exercise().is_none(),
-        "This does not work in a task. Open the lab first.",
-    )?;
+    require(!lab.is_led(), "This does not work in a task. Open the lab first.")?;
     lab.continuation_refusal().map_or(Ok(()), Err)
 }
 
 /// Requires a comparison that changes a number (its *dial*).
 pub(super) fn has_dial(context: &Context<'_>) -> Result<(), Text> {
+    let incident_has_dial = incident::shown(context).is_some_and(|player| player.dial.is_some());
     require(
-        current_run(context)?.compared_number().is_some(),
+        current_run(context)?.compared_number().is_some() || incident_has_dial,
         "No number is being compared. Open a comparison first.",
     )
 }
 
 pub(super) fn answered(context: &Context<'_>) -> Result<(), Text> {
-    let has_open_question =
-        current_run(context)?.exercise.as_deref().is_some_and(ExerciseController::asks_question);
+    in_lab(context)?;
+    let has_open_question = exercise(context).is_some_and(ExerciseScreen::asks_question);
     require(!has_open_question, "Answer the question first.")
 }
 
@@ -125,22 +125,27 @@ pub(super) fn has_one_run(context: &Context<'_>) -> Result<(), Text> {
     require(!compares, "This step already compares runs.")
 }
 
+/// Returns whether an exercise has paused the run to wait for the learner.
+fn is_paused_by_exercise(context: &Context<'_>) -> bool {
+    exercise(context).is_some_and(|exercise| !exercise.lets_time_run())
+}
+
 pub(super) fn may_run(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(!lab.is_paused_by_exercise(), PAUSED)?;
+    require(!is_paused_by_exercise(context), PAUSED)?;
     require(!lab.run.is_over(), "A run ends after one hour of simulated time. Press r to restart.")
 }
 
 /// While a lesson has paused the run, the user may step only through events that have happened.
 pub(super) fn may_step(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(!lab.is_paused_by_exercise() || lab.session().in_past(), PAUSED)
+    require(!is_paused_by_exercise(context) || lab.session().in_past(), PAUSED)
 }
 
 /// In a lesson, the user may skip ahead only after stepping back, over events that have happened.
 pub(super) fn may_skip_ahead(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(lab.session().in_past() || !lab.is_in_exercise(), "In a lesson, press Space to run.")
+    require(lab.session().in_past() || !lab.is_tutored(), "In a lesson, press Space to run.")
 }
 
 pub(super) fn has_begun(context: &Context<'_>) -> Result<(), Text> {
@@ -182,7 +187,8 @@ pub(super) fn has_target(context: &Context<'_>) -> Result<(), Text> {
 
 pub(super) fn has_fault(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(lab.run.has_fault() || lab.heals_by_repair(), "There is no fault to heal.")
+    let repairs = context.get::<IncidentPlayer>().is_some_and(|player| player.heals_by_repair(lab));
+    require(lab.run.has_fault() || repairs, "There is no fault to heal.")
 }
 
 pub(super) fn has_findings(context: &Context<'_>) -> Result<(), Text> {
@@ -194,10 +200,9 @@ pub(super) fn has_findings(context: &Context<'_>) -> Result<(), Text> {
 /// Requires a fix that is known or may still be found, or else a standard defence to show.
 pub(super) fn has_fix(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    let search = lab.remedy_search.as_ref();
-    let is_found_or_sought =
-        search.is_some_and(|search| search.best.is_some() || !search.has_tested_all_fixes());
-    if is_found_or_sought || lab.suggested_defence().is_some() {
+    let search = lab.finished_search();
+    let is_found = search.is_some_and(|search| search.best.is_some());
+    if is_found || fix::is_awaited(context) || lab.suggested_defence().is_some() {
         return Ok(());
     }
 
@@ -206,10 +211,7 @@ pub(super) fn has_fix(context: &Context<'_>) -> Result<(), Text> {
     match search {
         Some(search) if search.summary.is_empty() => Err(NO_FIX),
         Some(_) => Err("No safe fix was confirmed."),
-        None if !lab.awaits_fix() && lab.has_nothing_to_fix() => {
-            Err("No fault has caused a failure to fix.")
-        }
-        None => Ok(()),
+        None => require(!lab.has_nothing_to_fix(), "No fault has caused a failure to fix."),
     }
 }
 
@@ -236,7 +238,7 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
 
     if !lab.panes.are_shown {
         // An exercise handles Enter itself once its step is complete, so here it is incomplete.
-        if let Some(exercise) = lab.controlling_exercise() {
+        if let Some(exercise) = exercise(context).filter(|exercise| exercise.controls_run()) {
             return Err(exercise.pending_instruction());
         }
         let runs_are_identical =
@@ -250,16 +252,19 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
 
 /// Requires a talk that is paused at the start of a step, where its question is asked.
 pub(super) fn at_question(context: &Context<'_>) -> Result<(), Text> {
-    let is_at_question = context.presenter.is_some_and(|presenter| presenter.stop.is_slide_start());
+    let is_at_question =
+        context.get().is_some_and(|presenter: &Presenter| presenter.stop.is_slide_start());
     require(is_at_question, "No question is open.")
 }
 
 pub(super) fn has_votes(context: &Context<'_>) -> Result<(), Text> {
-    require(context.presenter.and_then(Presenter::votes).is_some(), "No votes are counted.")
+    // The command submits the counts in an open prompt first.
+    let is_counted = context.get().and_then(Presenter::votes).is_some();
+    require(is_counted || is_vote_prompt_open(context.stack), "No votes are counted.")
 }
 
 fn manual_run<'a>(context: &Context<'a>) -> Result<&'a Lab, Text> {
-    if let Front::Manual(lab) = context.front { Ok(lab) } else { Err(super::NOT_HERE) }
+    context.lab().filter(|_| context.screen.is::<ManualScreen>()).ok_or(NOT_HERE)
 }
 
 pub(super) fn has_receiver(context: &Context<'_>) -> Result<(), Text> {

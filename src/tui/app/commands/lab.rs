@@ -22,23 +22,21 @@ use super::conditions::{
     has_service_levels, has_target, in_lab, is_built_in, may_go_on_in_other_run, may_run,
     may_skip_ahead, may_step, may_stop_clock, outside_exercise, outside_home, unlocked,
 };
-use super::{Definition, Keys, Text, define, effects};
-use crate::tui::app::arrow_keys::move_selection;
-use crate::tui::app::controllers::{
-    common_keys, manual, open_explanation, open_full_screen_pages as boards, try_fix, what_if,
-};
-use crate::tui::app::scrolling::scroll_run;
-use crate::tui::app::state::Overlay;
+use super::{Definition, Keys, Text, common_keys, define, effects, fix, prompts, restart};
+use crate::tui::boards::{self, Tab};
+use crate::tui::glossary::Glossary;
+use crate::tui::help::Help;
 use crate::tui::input::command::Group::{Faults, Looking, Time};
 use crate::tui::input::command::Scope::{
     self, Course, Debrief, Design, Lab, Manual, OnCall, Table, Taxonomy,
 };
 use crate::tui::input::command::{Arrow, Command, EVERY_SCREEN};
-use crate::tui::lab;
-use crate::tui::overlays::modal_prompts::{Prompt, PromptPurpose};
+use crate::tui::lab::dialogs::branch_menu::BranchMenu;
+use crate::tui::lab::dialogs::mechanisms::Mechanisms;
+use crate::tui::lab::dialogs::protocol_menu::ProtocolMenu;
+use crate::tui::lab::{self, comparison, manual};
 use crate::tui::overview::Picture;
 use crate::tui::views::view_inputs::Pane;
-use crate::tui::widgets::scroll::PAGE_ROWS;
 
 const LAB_AND_MANUAL: &[Scope] = &[Lab, Manual];
 
@@ -129,7 +127,7 @@ pub(crate) static LAB: &[Definition] = &[
         .on(LAB_AND_MANUAL)
         .help(FAULTS, "why")
         .requires(&[answered, has_findings])
-        .does(open_explanation::open),
+        .does(fix::explain),
 
     define(Command::Remedy, "remedy", "try the suggested fix", &["f"],
         "Plays the same run with the change that `why` finds most effective.")
@@ -138,7 +136,7 @@ pub(crate) static LAB: &[Definition] = &[
         .help(FAULTS, "try the fix")
         .offered_if(&[outside_exercise])
         .requires(&[has_fix])
-        .does(try_fix::rerun_with_fix),
+        .does(fix::try_fix),
 
     define(Command::Compare, "compare", "compare", &["="],
         "Shows a second run side by side, without a fault or with one setting changed.")
@@ -146,25 +144,25 @@ pub(crate) static LAB: &[Definition] = &[
         .on(LAB_AND_MANUAL)
         .help(FAULTS, "compare")
         .requires(&[answered, has_one_run])
-        .does(what_if::open_menu),
+        .does(effects::open_comparison_menu),
 
     define(Command::Smaller, "smaller", "smaller number", &["{"],
         "In a comparison of a number, makes it smaller and redraws the other run.")
         .help(RUN, "smaller, larger")
         .requires(&[has_dial])
-        .does(|state| what_if::nudge(state, Direction::Smaller)),
+        .tries_on_run(|lab| comparison::keys::nudge(lab, Direction::Smaller)),
 
     define(Command::Larger, "larger", "larger number", &["}"],
         "In a comparison of a number, makes it larger and redraws the other run.")
         .help(RUN, "smaller, larger")
         .requires(&[has_dial])
-        .does(|state| what_if::nudge(state, Direction::Larger)),
+        .tries_on_run(|lab| comparison::keys::nudge(lab, Direction::Larger)),
 
     define(Command::OtherRun, "other-run", "go on in the other run", &["O"],
         "Leaves a comparison for its changed run, which can then be played, saved and compared.")
         .help(RUN, "go on in the other run")
         .requires(&[may_go_on_in_other_run])
-        .does(what_if::continue_in_other_run),
+        .does(effects::continue_in_other_run),
 
     define(Command::Previous, "previous", "previous event", &[","],
         "Steps back to the previous event that matters.")
@@ -180,7 +178,7 @@ pub(crate) static LAB: &[Definition] = &[
         .on(LAB_AND_MANUAL)
         .help(TIME, "step")
         .requires(&[may_step])
-        .tries_on_run(|lab| lab.step_on(lab.skips_routine())),
+        .does_with_command(effects::step_on),
 
     define(Command::SingleBack, "previous-single", "single step back", &["<"],
         "Steps back by one event, even a routine one.")
@@ -194,7 +192,7 @@ pub(crate) static LAB: &[Definition] = &[
         .group(Time)
         .help(TIME, "single step")
         .requires(&[may_step])
-        .tries_on_run(effects::single_step),
+        .does_with_command(effects::step_on),
 
     define(Command::Manual, "manual", "manual mode", &["m"],
         "Stops the clock, so that you send each request and message, or starts it again.")
@@ -202,34 +200,34 @@ pub(crate) static LAB: &[Definition] = &[
         .help(RUN, "manual mode")
         .offered_if(&[outside_exercise, may_stop_clock])
         .requires(&[expects_no_start_key])
-        .does(manual::toggle),
+        .does(manual::commands::toggle),
 
     define(Command::Moment, "textbook", "textbook moment", &["b"],
         "Opens this protocol's next textbook moment.")
         .on(LAB_AND_MANUAL)
         .help(RUN, "textbook moment")
         .offered_if(&[outside_exercise, has_moments])
-        .does(manual::open_moment),
+        .does(restart::open_moment),
 
     define(Command::ChangeProtocol, "protocol", "change protocol", &["P"],
         "Starts a run of another protocol, with the same faults if you want.")
         .on(LAB_AND_MANUAL)
         .help(RUN, "change protocol")
         .offered_if(&[outside_exercise])
-        .does(effects::open_protocol_menu),
+        .does(|state| effects::show(state, ProtocolMenu::new)),
 
     define(Command::Help, "help", "help", &["?", "f1"],
         "Lists the keys of this screen.")
         .on(EVERY_SCREEN)
         .global()
-        .does(|state| state.cover(Overlay::Help(0))),
+        .does(|state| state.stack.push(Box::new(Help::default()))),
 
     define(Command::PreviousMilestone, "previous-milestone", "previous milestone", &["["],
         "Jumps to the previous election, fault, error or failure.")
         .group(Time)
         .help(TIME, "milestone")
         .requires(&[has_begun])
-        .changes_run(|lab| _ = lab.seek(Seek::Previous(None))),
+        .tries_on_run(effects::go_to_previous_milestone),
 
     define(Command::NextMilestone, "next-milestone", "next milestone", &["]"],
         "Jumps to the next election, fault, error or failure.")
@@ -264,7 +262,7 @@ pub(crate) static LAB: &[Definition] = &[
         .group(Time)
         .help(TIME, "go to time")
         .requires(&[in_lab])
-        .does(|state| state.ask(Prompt::text(PromptPurpose::Time))),
+        .does(prompts::ask_for_time),
 
     define(Command::Beginning, "beginning", "beginning", &["home"],
         "Jumps to the start of the run.")
@@ -344,47 +342,47 @@ pub(crate) static LAB: &[Definition] = &[
         .group(Looking)
         .on(EVERY_SCREEN)
         .help(FAULTS, "choose a target")
-        .does(|state| move_selection(state, Arrow::Up)),
+        .does_with_command(effects::move_selection),
 
     define(Command::Move(Arrow::Down), "down", "down", &["down", "j"],
         "Moves the selection down.")
         .group(Looking)
         .on(EVERY_SCREEN)
         .help(FAULTS, "choose a target")
-        .does(|state| move_selection(state, Arrow::Down)),
+        .does_with_command(effects::move_selection),
 
     define(Command::Move(Arrow::Left), "left", "left", &["left", "h"],
         "Moves the selection left.")
         .group(Looking)
         .on(EVERY_SCREEN)
         .help(FAULTS, "choose a target")
-        .does(|state| move_selection(state, Arrow::Left)),
+        .does_with_command(effects::move_selection),
 
     define(Command::Move(Arrow::Right), "right", "right", &["right", "l"],
         "Moves the selection right.")
         .group(Looking)
         .on(EVERY_SCREEN)
         .help(FAULTS, "choose a target")
-        .does(|state| move_selection(state, Arrow::Right)),
+        .does_with_command(effects::move_selection),
 
     define(Command::Page(Arrow::Up), "page-up", "page up", &["pageup"],
         "Scrolls up one page.")
         .group(Looking)
         .on(EVERY_SCREEN)
-        .does(|state| scroll_run(state, -PAGE_ROWS)),
+        .does_with_command(effects::scroll_page),
 
     define(Command::Page(Arrow::Down), "page-down", "page down", &["pagedown"],
         "Scrolls down one page.")
         .group(Looking)
         .on(EVERY_SCREEN)
-        .does(|state| scroll_run(state, PAGE_ROWS)),
+        .does_with_command(effects::scroll_page),
 
     define(Command::SwitchBranch, "switch-branch", "switch branch", &[],
         "Switches to another branch of this run.")
         .group(Time)
         .offered_if(&[outside_exercise])
         .requires(&[has_branches])
-        .does(effects::list_branches),
+        .does(|state| effects::show(state, |lab| BranchMenu::new(lab.session()))),
 
     define(Command::Switches, "mechanisms", "mechanisms", &["M"],
         "Lists the fault-tolerance mechanisms of this run and turns them on or off.")
@@ -392,26 +390,26 @@ pub(crate) static LAB: &[Definition] = &[
         .on(LAB_AND_MANUAL)
         .help(RUN, "mechanisms")
         .requires(&[in_lab])
-        .does(|state| boards::show(state, Command::Switches)),
+        .does(|state| state.stack.push(Box::new(Mechanisms::default()))),
 
     define(Command::Again, "again", "run again", &["r"],
         "Restarts the run with the same seed.")
         .on(LAB_AND_MANUAL)
         .help(RUN, "restart")
         .offered_if(&[outside_exercise])
-        .does(effects::restart),
+        .does(restart::again),
 
     define(Command::NewSeed, "new-seed", "another seed", &[],
         "Restarts the run with a seed that you enter.")
         .offered_if(&[outside_exercise])
-        .does(|state| state.ask(Prompt::text(PromptPurpose::Seed))),
+        .does(prompts::ask_for_seed),
 
     define(Command::Share, "share", "share", &["s"],
         "Saves this run to a file and shows its replay token.")
         .on(&[Lab, Manual, Debrief])
         .help(RUN, "save and share")
         .offered_if(&[is_built_in])
-        .does(effects::share_run),
+        .does(effects::share),
 
     define(Command::Taxonomy, "taxonomy", "failure classes", &["T"],
         "Shows the nine failure classes, how they relate, and which protocols tolerate them.")
@@ -419,7 +417,7 @@ pub(crate) static LAB: &[Definition] = &[
         .on(&[Lab, Manual, Course, Taxonomy, Table, OnCall, Debrief, Design])
         .global()
         .help(VIEWS, "failure classes")
-        .does(|state| boards::show(state, Command::Taxonomy)),
+        .does(|state| boards::open(state, Tab::Taxonomy)),
 
     define(Command::Table, "table", "tolerance", &["t"],
         "Shows which protocols tolerate which failure classes, as measured.")
@@ -427,27 +425,27 @@ pub(crate) static LAB: &[Definition] = &[
         .on(&[Lab, Taxonomy, Table])
         .global()
         .help(VIEWS, "tolerance")
-        .does(|state| boards::show(state, Command::Table)),
+        .does(|state| boards::open(state, Tab::Table)),
 
     define(Command::Lattice, "lattice", "lattice", &["L"],
         "Shows which failure classes can simulate which others, with a run as evidence for each.")
         .group(Looking)
         .on(&[Lab, Taxonomy, Table])
         .global()
-        .does(|state| boards::show(state, Command::Lattice)),
+        .does(|state| boards::open(state, Tab::Lattice)),
 
     define(Command::Remedies, "remedies", "mechanism effects", &["R"],
         "Measures each mechanism against each failure class, with the mechanism on and off.")
         .group(Looking)
         .on(&[Lab, Taxonomy, Table])
         .global()
-        .does(|state| boards::show(state, Command::Remedies)),
+        .does(|state| boards::open(state, Tab::Remedies)),
 
     define(Command::Palette, "palette", "search", &[":", "/", "ctrl-p"],
         "Finds any lesson, outage, scenario, term or action, or changes a setting: nodes=4.")
         .on(EVERY_SCREEN)
         .global()
-        .does_with_command(effects::search),
+        .does_with_command(effects::search_or_open),
 
     define(Command::Home, "home", "home screen", &["H"],
         "Goes to the home screen. The run stays open.")
@@ -487,7 +485,7 @@ pub(crate) static LAB: &[Definition] = &[
         "Quits. It asks first if work would be lost.")
         .on(EVERY_SCREEN)
         .global()
-        .does(|state| state.quit = true),
+        .does(effects::quit),
 
     define(Command::StepBack, "step-back", "back one step", &["backspace"],
         "Goes back one step.")
@@ -502,5 +500,5 @@ pub(crate) static LAB: &[Definition] = &[
     define(Command::Glossary, "terms", "open the glossary", &["G"],
         "Defines the terms on this screen, or any other.")
         .on(EVERY_SCREEN)
-        .does(common_keys::open_glossary),
+        .does(|state| state.stack.push(Box::new(Glossary::of_text("")))),
 ];

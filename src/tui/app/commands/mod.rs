@@ -5,30 +5,30 @@
 //!
 //! A `Definition` starts with `define` and is completed by its builder methods, in the tables of
 //! `lab` and `screens`. To learn whether a command works, call `Context::refusal`, which takes the
-//! screen in front into account. `Command::unavailable_reason` checks only the definition's
+//! screen into account. `Command::unavailable_reason` checks only the definition's
 //! conditions.
 
+mod common_keys;
 mod conditions;
-mod effects;
+pub(super) mod effects;
+pub(super) mod fix;
 pub(crate) mod lab;
+mod prompts;
+pub(super) mod restart;
 pub(crate) mod screens;
 
+use std::mem;
+
 use self::conditions::Requirement;
-use crate::tui::app::controllers::drive_lesson;
-use crate::tui::app::state::State;
-use crate::tui::input::command::Group;
-use crate::tui::input::command::{CLASSES, Command, Scope};
-use crate::tui::input::command_names;
-use crate::tui::input::fault_keys;
+use super::keys;
+use crate::tui::input::command::{CLASSES, Command, Group, Scope, TalkAction};
+use crate::tui::input::{command_names, fault_keys};
 use crate::tui::lab::Lab;
-use crate::tui::screen_context::front::Front;
-use crate::tui::screen_context::screen::Offer;
-use crate::tui::screen_context::{Context, manual_offers};
+use crate::tui::screen::common_keys::is_common;
+use crate::tui::screen::{Context, NOT_HERE, Offer, State};
 
 type Text = &'static str;
 type Keys = &'static [&'static str];
-
-const NOT_HERE: Text = "This does not work on this screen.";
 
 pub(crate) struct Definition {
     pub command: Command,
@@ -169,6 +169,9 @@ impl Command {
             Command::Class('1'..='9') => self,
             Command::Class(_) | Command::Inject(..) => CLASSES[0],
             Command::Listed(_) | Command::Term(_) | Command::Themed(_) => Command::Palette,
+            Command::Talk(TalkAction::Count(_) | TalkAction::Remind) => {
+                Command::Talk(TalkAction::Next)
+            }
             _ => self,
         };
         Command::definitions()
@@ -203,7 +206,7 @@ impl Command {
         // it out.
         if matches!(definition.effect, Effect::Screen) {
             let exercise = conditions::exercise(context);
-            let is_offered = exercise.is_some_and(|exercise| exercise.offers(self));
+            let is_offered = exercise.is_some_and(|exercise| exercise.offers_command(self));
             return if is_offered { None } else { Some(NOT_HERE) };
         }
 
@@ -211,52 +214,58 @@ impl Command {
         requirements.find_map(|check| check(context).err())
     }
 
-    /// Carries out a command that is available, and that the screen in front has not taken.
-    pub(super) fn run(self, state: &mut State) {
+    /// Runs a command that the top screen has not taken, or tells the user why it is unavailable.
+    pub(super) fn run_or_refuse(self, state: &mut State) {
+        // The lab's commands do not work from a screen that has keys of its own.
+        let has_keys_of_lab = matches!(state.stack.top().scope(), Scope::Lab | Scope::Manual);
+        if matches!(self, Command::Typed(_))
+            || !(has_keys_of_lab || self.is_global() || is_common(self))
+        {
+            return keys::refuse(state);
+        }
+
+        // Pressing the heal key twice heals all faults.
+        let is_heal = self == Command::Heal;
+        let was_heal =
+            state.lab_mut().is_some_and(|lab| mem::replace(&mut lab.healed_just_now, is_heal));
+        let is_second_heal = is_heal && was_heal;
+
+        let refusal = self.unavailable_reason(&state.context());
+        // Just after leaving a slide, the key of manual mode is refused once, because the speaker may
+        // mean to start a clock that is running already. Let the next press through.
+        if self == Command::Manual
+            && let Some(lab) = state.lab_mut()
+        {
+            lab.stop_expecting_start_key();
+        }
+
+        match refusal {
+            // The first press has left no fault, which is a success.
+            Some(_) if is_second_heal => {
+                state.show_toast(effects::all_healed_message(&state.context()))
+            }
+            Some(reason) if self == Command::Remedy => fix::refuse(state, reason),
+            Some(reason) => state.show_toast(reason),
+            None if is_second_heal => Command::HealAll.run(state),
+            None => self.run(state),
+        }
+    }
+
+    fn run(self, state: &mut State) {
         match self.definition().effect {
-            Effect::Screen => _ = drive_lesson::perform(state, self),
+            Effect::Screen => {}
             Effect::State(effect) => effect(state),
             Effect::StateWithCommand(effect) => effect(state, self),
-            Effect::Run(effect) => effects::change_run(state, &|lab| {
+            Effect::Run(effect) => effects::change_run(state, &|lab, _| {
                 effect(lab);
                 None
             }),
-            Effect::RunWithMessage(effect) => effects::change_run(state, &effect),
+            Effect::RunWithMessage(effect) => effects::change_run(state, &|lab, _| effect(lab)),
         }
     }
 }
 
 impl Context<'_> {
-    /// Returns why a command does not work on the screen in front, or `None` if it does.
-    pub(crate) fn refusal(&self, command: Command) -> Option<Text> {
-        match self.front {
-            Front::Manual(lab) if command.is_global() || self.is_offered(command) => {
-                let manual_refusal = manual_offers::refusal(lab, command);
-                // Manual mode has its own use for Enter, so the lab's conditions do not apply.
-                if command == Command::Open {
-                    return manual_refusal;
-                }
-                manual_refusal.or_else(|| command.unavailable_reason(self))
-            }
-            // Here a command must be bound on the screen, and be either global or listed by the
-            // screen.
-            Front::Board(_) | Front::Screen(_) | Front::Manual(_) => {
-                let works = command.applies_in(self.front.scope())
-                    && (command.is_global() || self.is_offered(command));
-                if works { None } else { Some(NOT_HERE) }
-            }
-            // These screens list a command only while it works, so a listed one needs no check.
-            Front::Incident(_) | Front::Explanation(_) if self.is_offered(command) => None,
-            _ => command.unavailable_reason(self),
-        }
-    }
-
-    /// Returns whether the screen in front lists the command, or the command is contextual.
-    fn is_offered(&self, command: Command) -> bool {
-        command.is_contextual()
-            || self.offers().iter().any(|offer| offer.commands.contains(&command))
-    }
-
     /// Lists the keys that this kind of run has in the lab, under their headings.
     pub(crate) fn lab_offers(&self) -> [(Text, Vec<Offer>); 4] {
         let offered: Vec<&Definition> = lab::LAB
@@ -274,7 +283,7 @@ impl Context<'_> {
             let Some(help) = first.help.filter(|help| help.heading == heading) else { continue };
 
             // In a talk, the restart key returns to the talk's current step.
-            let returns_to_talk = self.presenter.is_some() && first.command == Command::Again;
+            let returns_to_talk = self.is_presenting() && first.command == Command::Again;
             offers.push(Offer {
                 commands: row.iter().map(|definition| definition.command).collect(),
                 label: if returns_to_talk { "back to the talk" } else { help.label },

@@ -13,16 +13,17 @@ use super::conditions::{
     is_in_flight,
 };
 use super::{Definition, Keys, Text, define, effects};
-use crate::tui::app::controllers::manual;
 use crate::tui::input::command::Scope::{
     Course, Debrief, Design, Exercise, Manual, OnCall, Table, Talk, Taxonomy,
 };
 use crate::tui::input::command::TalkAction;
 use crate::tui::input::command::{Command, Former};
+use crate::tui::lab::manual::commands as manual;
 
 const fn define_talk(action: TalkAction, id: Text, keys: Keys, description: Text) -> Definition {
     define(Command::Talk(action), id, id, keys, description)
         .on(&[Talk])
+        .global()
         .offered_if(&[in_talk])
         .does_with_command(effects::control_talk)
 }

@@ -12,9 +12,9 @@ use ratatui::layout::Rect;
 
 use super::stage::Screen;
 use super::{Run, SCENARIOS, Tally, default_variants};
+use crate::tui::lab::drawing::with_run_view;
 use crate::tui::overview::headline::{Headline, topic};
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::screen_context::with_run_view;
 use crate::tui::views::view_inputs::{Pane, Selection};
 
 const FRAME_US: u64 = 100_000;
@@ -25,12 +25,12 @@ impl Run<'_> {
     pub(super) fn play_frame(&mut self) {
         let lab = self.lab();
         (lab.run.running, lab.limits.attribution_events) = (true, 0);
-        lab.tick(FRAME_US, &mut || false);
+        lab.pass_time(FRAME_US, &mut || false);
         self.state.toast = None;
     }
 
     pub(super) fn summary<T>(&self, read: impl FnOnce(&RunSummary<'_>) -> T) -> T {
-        let lab = self.state.lab.as_deref().expect("an open run");
+        let lab = self.state.lab().expect("an open run");
         with_run_view(&self.state.context(), lab, |run, _| read(&lab.summary(&run)))
     }
 
@@ -122,7 +122,7 @@ fn labels(screen: &Screen) -> Vec<String> {
 /// Checks the labels of one frame, and returns how many words they have.
 fn check_labels(run: &Run<'_>) -> usize {
     let (screen, topic) = (Screen::of(run, USUAL), run.summary(|it| it.topic));
-    let lab = run.state.lab.as_deref().expect("an open run");
+    let lab = run.state.lab().expect("an open run");
     let (session, since) =
         (lab.session(), Instant(lab.run.snapshot.now.0.saturating_sub(Span::secs(1).0)));
     // For each word, the different labels that it may be part of.

@@ -10,7 +10,7 @@ use ratatui::layout::Rect;
 use super::Contradictions;
 use super::witness::{Fate, Witness};
 use crate::tui::app::draw;
-use crate::tui::app::state::State;
+use crate::tui::screen::State;
 use crate::tui::widgets::assessment_text as text;
 use crate::tui::widgets::big_text::{Size, big};
 

@@ -10,7 +10,7 @@ use super::{Run, SCENARIOS, Tally};
 use crate::tui::app::draw::draw;
 use crate::tui::app::{input, tick};
 use crate::tui::input::{Code, Event, Mouse};
-use crate::tui::screen_context::builtin_content;
+use crate::tui::screen::builtin_content;
 
 impl Run<'_> {
     pub(super) fn click(&mut self, text: &str) {
@@ -139,7 +139,7 @@ fn a_saved_script_has_no_line_that_does_nothing() {
                 input(&mut run.state, if key == '\n' { Code::Enter } else { Code::Char(key) });
             }
             tick(&mut run.state, 200_000, &mut || true);
-            run.state.overlay = None;
+            run.state.stack.close_overlays();
         }
         let text = run.lab().session().to_script_file();
         comments += text.matches("This did nothing").count();

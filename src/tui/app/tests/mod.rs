@@ -35,13 +35,22 @@ use faultlab_support::share;
 use frame::Frame;
 use witness::Witness;
 
-use super::state::State;
 use crate::tui::input::command::Command;
 use crate::tui::input::fault_keys;
 use crate::tui::lab::Lab;
+use crate::tui::lab::explanation::Explanation;
+use crate::tui::lab::explanation::questions::Sentence;
+use crate::tui::lab::guidance::NoGuide;
 use crate::tui::overview::focus::Progress;
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::Layer;
+use crate::tui::screen::State;
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 use crate::tui::views::view_inputs::Selection;
+
+/// Returns whether a page, such as a lesson or a case, is on top and has work left.
+pub(crate) fn is_page_busy(state: &State) -> bool {
+    state.stack.top().layer() == Layer::Page && state.is_computing_while_paused()
+}
 
 /// The default scenario of each protocol.
 pub(crate) const SCENARIOS: [&str; 14] = [
@@ -115,7 +124,7 @@ impl<'a> Run<'a> {
     fn of_text(name: &str, text: &str, seed: u64, tally: &'a mut Tally) -> Run<'a> {
         let scenario = read_scenario(name, text).expect("a valid scenario");
         let state = State::new(StartScreen::lab(scenario, seed, name), StartupOptions::default());
-        let witness = Witness::new(state.lab.as_ref().expect("an open run").session());
+        let witness = Witness::new(state.lab().expect("an open run").session());
         let mut run = Run { name: format!("{name} seed {seed}"), state, witness, tally };
         run.tally.runs += 1;
         run.advance(2_000);
@@ -123,11 +132,11 @@ impl<'a> Run<'a> {
     }
 
     fn lab(&mut self) -> &mut Lab {
-        self.state.lab.as_mut().expect("an open run")
+        self.state.lab_mut().expect("an open run")
     }
 
     fn advance(&mut self, millis: u64) {
-        let lab = self.state.lab.as_mut().expect("an open run");
+        let lab = self.state.lab_mut().expect("an open run");
         let end = lab.session().clock() + Span::millis(millis);
         // Advance in slices, so that the witness reads each record before it is evicted.
         while !lab.simulate_to(end, 5_000) {
@@ -148,7 +157,7 @@ impl<'a> Run<'a> {
             let default = lab.target_node().map_or(0, Address::index) as u16;
             lab.run.selection = Selection::Member(Address::Node((default + other) % nodes + 1));
         }
-        let message = lab.inject(variant);
+        let message = lab.inject(variant, &mut NoGuide);
         lab.refresh();
         let is_accepted = lab.run.faults.len() > before;
         assert!(is_accepted || message.is_some(), "{} is ignored without a reason", variant.name);
@@ -162,7 +171,7 @@ impl<'a> Run<'a> {
     }
 
     fn heal(&mut self) {
-        self.lab().heal_all();
+        self.lab().heal_all(|_| true, &mut NoGuide);
         self.name.push_str(", healed");
     }
 
@@ -181,7 +190,7 @@ impl<'a> Run<'a> {
             Frame::of(&self.state, [(160, 48), (120, 36), (80, 30)][self.tally.moments % 3]);
         super::perform(&mut self.state, Command::Details);
         let stage = self.summary(|summary| summary.narration.map(|told| told.progress));
-        let run = Assessment::of(self.state.lab.as_ref().expect("an open run").session());
+        let run = Assessment::of(self.state.lab().expect("an open run").session());
         let [mut on_overview, mut on_details] = [(); 2].map(|()| Contradictions::default());
         claims::check(&run, &self.witness, &mut on_overview);
         overview.check_overview(&run, &self.witness, &mut on_overview);
@@ -196,12 +205,28 @@ impl<'a> Run<'a> {
         self.report(on_details, &details);
     }
 
+    fn explanation(&self) -> Option<(&Explanation, &Lab)> {
+        self.state.stack.get().zip(self.state.lab())
+    }
+
+    fn is_analysing(&self) -> bool {
+        self.explanation().is_some_and(|(why, lab)| why.is_waiting || lab.causes.analysis.is_some())
+    }
+
+    fn sentences(&self) -> Vec<Sentence<'_>> {
+        self.explanation().map_or_default(|(why, lab)| why.sentences(lab))
+    }
+
+    fn selected_sentence(&self) -> Option<usize> {
+        self.explanation().and_then(|(why, lab)| why.selected_sentence(lab))
+    }
+
     fn check_why(&mut self) {
         super::perform(&mut self.state, Command::Why);
-        while self.lab().why.is_waiting || self.lab().analysis.is_some() {
+        while self.is_analysing() {
             super::tick(&mut self.state, 0, &mut || true);
         }
-        if self.lab().selected_sentence().is_some() {
+        if self.selected_sentence().is_some() {
             super::perform(&mut self.state, Command::Details);
         }
         let (frame, mut found) = (Frame::of(&self.state, (120, 36)), Contradictions::default());
@@ -209,7 +234,8 @@ impl<'a> Run<'a> {
         println!("== {}\n{}", self.name, frame.text());
         frame.check_why(&Assessment::of(self.lab().session()), &mut found);
         self.report(found, &frame);
-        (self.state.overlay, self.lab().remedy_search) = (None, None);
+        self.state.stack.close_overlays();
+        self.lab().causes.search = None;
     }
 
     fn report(&mut self, found: Contradictions, frame: &Frame) {

@@ -4,11 +4,13 @@ use faultlab_assets::MOMENTS;
 use faultlab_lab::{Session, read_scenario};
 
 use super::{Run, Tally};
+use crate::tui::app::commands::restart::restart;
 use crate::tui::app::input;
 use crate::tui::input::Code;
-use crate::tui::manual::caption;
-use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::lab::guidance::NoGuide;
+use crate::tui::lab::manual::drawing::caption::caption;
+use crate::tui::screen::builtin_content;
+use crate::tui::screen::startup_options::StartScreen;
 
 const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
 
@@ -110,8 +112,10 @@ fn written_captions_give_way_once_a_switch_differs() {
     assert!(is_written(&run.play_line()));
 
     run.state.open(StartScreen::lab(scenario.clone(), 1, "t".to_owned()));
-    run.lab()
-        .apply(faultlab_lab::RunCommand::Set { switch: "commit_own_term".to_owned(), on: true });
+    run.lab().apply(
+        faultlab_lab::RunCommand::Set { switch: "commit_own_term".to_owned(), on: true },
+        &mut NoGuide,
+    );
     let captions = run.play_all();
     assert!(
         captions.len() == 4 && !is_written(&captions[0]) && !is_written(&captions[3]),
@@ -153,7 +157,7 @@ fn a_restart_stays_in_manual_mode_and_faults_by_key_are_listed() {
     let mut run = Run::open("paxos-steady", 1, &mut tally);
     run.think();
     run.press("m");
-    crate::tui::app::controllers::prompt_keys::restart(&mut run.state, None);
+    restart(&mut run.state, None);
     run.think();
     assert!(is_empty(run.lab().session()));
     run.press("1");

@@ -14,13 +14,13 @@ use super::frame::Frame;
 use super::stage::Screen;
 use super::{Run, SCENARIOS, Tally, default_variants};
 use crate::tui::app;
-use crate::tui::app::state::State;
 use crate::tui::input::Code;
 use crate::tui::input::command::Command;
-use crate::tui::lab::explained::Explained;
+use crate::tui::lab::drawing::with_run_view;
+use crate::tui::lab::explanation::explained::Explained;
 use crate::tui::overview::lane_chart::rows;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::screen_context::with_run_view;
+use crate::tui::screen::State;
 use crate::tui::views::view_inputs::Selection;
 
 impl Run<'_> {
@@ -28,7 +28,7 @@ impl Run<'_> {
     fn settle(&mut self) {
         while self.state.is_busy() && !self.lab().run.running {
             app::tick(&mut self.state, 0, &mut || true);
-            self.lab().remedy_search = None;
+            self.lab().causes.search = None;
         }
     }
 
@@ -46,11 +46,11 @@ impl Run<'_> {
     fn stray(&mut self, millis: u64, draw: u64) {
         self.go_to(millis - 100 - draw % 900);
         self.act(Command::Why);
-        self.state.overlay = None;
+        self.state.stack.close_overlays();
         self.act(Command::Details);
         self.go_to(millis + draw % 3 * 700);
         self.act(Command::Why);
-        self.state.overlay = None;
+        self.state.stack.close_overlays();
         self.act(Command::Details);
         self.go_to(millis);
     }
@@ -59,11 +59,11 @@ impl Run<'_> {
     /// cleared.
     fn check_against_lanes(&mut self) {
         let (name, lab) = (self.name.clone(), &*self.lab());
-        let Some(Explained { brief, .. }) = lab.explanation() else { return };
+        let Some(Explained { brief, .. }) = lab.causes.explained() else { return };
         let (run, blames) = (Assessment::of(lab.session()), lab.attribution.blames());
         let Some(reruns) = &brief.reruns else { return };
         for named in
-            lab.explanations[0].faults.iter().filter(|it| it.confirmed == Confirmed::ButFor)
+            lab.causes.chains[0].faults.iter().filter(|it| it.confirmed == Confirmed::ButFor)
         {
             assert_ne!(blames.get(&named.fault), Some(&Blame::NotACause), "{name}: {brief:#?}");
         }
@@ -82,15 +82,16 @@ impl Run<'_> {
         let lanes = lanes(&self.state);
         self.act(Command::Why);
         self.check_against_lanes();
-        let brief = self.lab().explanation().map(|it| {
+        let brief = self.lab().causes.explained().map(|it| {
             format!("{}\n{:#?}\n{}", it.brief.question, it.brief.lines, it.brief.confirmation)
         });
-        let sentences = self.lab().sentences();
+        let sentences = self.sentences();
         let page = sentences.iter().map(|sentence| sentence.text).collect::<Vec<_>>().join("\n");
         if !page.is_empty() {
             self.act(Command::Details);
         }
-        let counts = self.state.overlay.is_some().then(|| Frame::of(&self.state, (120, 60)).text());
+        let counts =
+            self.state.stack.has_overlay().then(|| Frame::of(&self.state, (120, 60)).text());
         [lanes, brief.unwrap_or_default(), page, counts.unwrap_or_default()]
     }
 }
@@ -100,7 +101,7 @@ fn scenario(seed: u64) -> &'static str {
 }
 
 fn lanes(state: &State) -> String {
-    let lab = state.lab.as_ref().expect("an open run");
+    let lab = state.lab().expect("an open run");
     with_run_view(&state.context(), lab, |run, _| {
         let summary = RunSummary::read(&run).with_blames(lab.attribution.blames());
         format!("{:?}\n{:#?}", summary.assessment.state, rows::read(&summary, 40))
@@ -193,9 +194,9 @@ fn leaving_an_explanation_resumes_only_a_run_that_was_playing() {
     for was_playing in [true, false] {
         run.lab().run.running = was_playing;
         app::perform(&mut run.state, Command::Why);
-        assert!(!run.lab().run.running && run.state.overlay.is_some());
+        assert!(!run.lab().run.running && run.state.stack.has_overlay());
         app::input(&mut run.state, Code::Esc);
-        assert!(run.state.overlay.is_none());
+        assert!(!run.state.stack.has_overlay());
         assert_eq!(run.lab().run.running, was_playing);
     }
 }

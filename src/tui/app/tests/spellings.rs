@@ -21,7 +21,7 @@ use faultlab_support::share;
 use ron::extensions::Extensions;
 
 use super::{SCENARIOS, all_variants};
-use crate::tui::lab::setting_form::{Entry, SettingForm};
+use crate::tui::lab::comparison::setting_form::{Entry, SettingForm};
 
 /// One value of a type. In each text, `A` is a random digit, and `B` is a larger one.
 struct Type {

@@ -15,9 +15,9 @@ use crate::tui::app::draw::draw;
 use crate::tui::app::{input, tick};
 use crate::tui::input::{Event, Mouse};
 use crate::tui::lab::Lab;
+use crate::tui::lab::drawing::with_run_view;
 use crate::tui::overview::details::VIEWS;
 use crate::tui::overview::side_by_side;
-use crate::tui::screen_context::with_run_view;
 use crate::tui::views::view_inputs::{Drawn, Selection};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -83,7 +83,7 @@ fn after(name: &str, keys: &str, millis: u64) -> Screen {
 }
 
 fn check_cards(run: &Run<'_>, size: (u16, u16)) {
-    let (lab, screen) = (run.state.lab.as_ref().expect("an open run"), Screen::of(run, size));
+    let (lab, screen) = (run.state.lab().expect("an open run"), Screen::of(run, size));
     let (session, text) = (lab.session(), screen.text());
     let context = format!("{} at {size:?}\n{text}", run.name);
     for node in &lab.run.snapshot.nodes {
@@ -166,7 +166,7 @@ fn every_protocol_stays_inside_a_small_pane() {
         let mut run = Run::open(name, 1, &mut tally);
         run.inject(variants[(index + 4) % variants.len()], 0);
         run.advance(613);
-        let lab = run.state.lab.as_deref().expect("an open run");
+        let lab = run.state.lab().expect("an open run");
         with_run_view(&run.state.context(), lab, |moment, options| {
             let widths = (0..8).chain((8 + index as u16 % 3..=70).step_by(3));
             for (width, height) in widths.flat_map(|it| (0..=18).map(move |rows| (it, rows))) {

@@ -9,14 +9,15 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::tui::course::LessonScreen;
+use crate::tui::help::Help;
 use crate::tui::input::Code;
-use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::builtin_content;
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 use crate::tui::{State, app};
 
 fn open(start: StartScreen, options: StartupOptions) -> (State, Meter) {
     let mut state = State::new(StartScreen::Home, options);
-    let meter = state.app.meter.get_or_insert_default().clone();
+    let meter = state.meter.get_or_insert_default().clone();
     state.open(start);
     (state, meter)
 }
@@ -53,7 +54,7 @@ fn a_stopped_key_changes_neither_a_lesson_nor_its_progress() {
     let (mut undisturbed, _) =
         open(start(), StartupOptions { reduced_motion: true, ..StartupOptions::default() });
     let mut stops = 0;
-    while stopped.app.top_as::<LessonScreen>().is_some_and(|lesson| !lesson.player.is_over) {
+    while stopped.stack.get::<LessonScreen>().is_some_and(|lesson| !lesson.player.is_over) {
         for key in [Code::Char('2'), Code::Char('x'), Code::Enter] {
             let before = screen(&mut stopped);
             let saves = SAVES.load(Ordering::Relaxed);
@@ -128,10 +129,10 @@ fn the_help_follows_a_run_that_changes_behind_it() {
     for _ in 0..60 {
         app::tick(&mut state, 500_000, &mut || false);
         let kept = screen(&mut state);
-        let layout = state.app.help.take();
-        assert!(layout.is_some());
+        let help = std::mem::take(state.stack.get_mut::<Help>().expect("it is open"));
+        assert!(help.layout.is_some());
         assert_eq!(kept, screen(&mut state));
-        state.app.help = layout;
+        *state.stack.get_mut().expect("it is open") = help;
     }
     assert_ne!(screen(&mut state), first);
 }

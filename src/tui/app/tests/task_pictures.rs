@@ -13,11 +13,12 @@ use faultlab_support::share;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::tui::exercise::ExerciseScreen;
+use crate::tui::exercise::attempt::Phase;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
-use crate::tui::lab::attempt::Phase;
 use crate::tui::overview::focus::Progress;
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::{State, app};
 
@@ -44,11 +45,11 @@ fn begin(task: &str, keys: &str, size: (u16, u16)) -> State {
 }
 
 fn lab(state: &State) -> &Lab {
-    state.lab.as_deref().expect("a run is open")
+    state.lab().expect("a run is open")
 }
 
 fn phase(state: &State) -> Phase {
-    lab(state).attempt().expect("a task is open").phase
+    state.stack.get().and_then(ExerciseScreen::attempt).expect("a task is open").phase
 }
 
 /// Returns the violation that the headline's latest step tells.

@@ -11,11 +11,11 @@ use faultlab_support::share;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::tui::exercise::ExerciseScreen;
+use crate::tui::exercise::attempt::Phase;
 use crate::tui::input::{Code, fault_keys};
 use crate::tui::lab::Lab;
-use crate::tui::lab::attempt::Phase;
-use crate::tui::lab::exercise_controller::ExerciseController;
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 use crate::tui::{State, app};
 
 const TICK_US: u64 = 100_000;
@@ -64,15 +64,15 @@ impl Learner {
     }
 
     fn lab(&self) -> &Lab {
-        self.0.lab.as_deref().expect("a run is open")
+        self.0.lab().expect("a run is open")
     }
 
-    fn lesson(&self) -> &ExerciseController {
-        self.lab().exercise.as_deref().expect("a lesson is open")
+    fn lesson(&self) -> &ExerciseScreen {
+        self.0.stack.get().expect("a lesson is open")
     }
 
     fn phase(&self) -> Phase {
-        self.lab().attempt().expect("a task is open").phase
+        self.lesson().attempt().expect("a task is open").phase
     }
 
     fn press(&mut self, keys: &str) {

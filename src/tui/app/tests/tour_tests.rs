@@ -16,7 +16,7 @@ use super::{Run, SCENARIOS, Tally};
 use crate::tui::app::{input, tick};
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
-use crate::tui::screen_context::OpenScreen;
+use crate::tui::lab::guidance::NoGuide;
 use crate::tui::views::view_inputs::Selection;
 
 const FRAME_US: u64 = 100_000;
@@ -145,7 +145,7 @@ impl<'a> Run<'a> {
 
     /// Agrees to lose the run, if the lab asks.
     pub(super) fn confirm(&mut self) {
-        if self.state.overlay.is_some() {
+        if self.state.stack.has_overlay() {
             input(&mut self.state, Code::Enter);
         }
     }
@@ -320,10 +320,10 @@ fn what_a_setting_prevents_is_not_told() {
     for (name, switch, on) in share(cases.to_vec()) {
         let mut run = Run::open(name, 1, &mut tally);
         let tour = ProtocolExperiments::of(run.lab().session()).expect("a tour");
-        run.lab().apply(RunCommand::Set { switch: switch.to_owned(), on });
+        run.lab().apply(RunCommand::Set { switch: switch.to_owned(), on }, &mut NoGuide);
         run.advance(500);
         let fault = if on { &tour.beyond } else { &tour.within }.fault.clone();
-        run.lab().apply(RunCommand::Inject { fault, heal_after: None });
+        run.lab().apply(RunCommand::Inject { fault, heal_after: None }, &mut NoGuide);
         run.press(" ");
         run.wait(1);
         let told =
@@ -394,12 +394,12 @@ fn a_detector_has_no_result_until_a_node_suspects() {
 #[test]
 fn the_first_hint_is_a_digit_and_esc_resets_only_a_chosen_target() {
     let mut tally = Tally::default();
-    for (keys, place) in [("1", OpenScreen::Home), ("1l", OpenScreen::Lab)] {
+    for (keys, goes_home) in [("1", true), ("1l", false)] {
         let mut run = Run::open("steady", 1, &mut tally);
         assert_eq!(run.read()[1], "1");
         run.press(keys);
         input(&mut run.state, Code::Esc);
-        assert_eq!(run.state.open_screen, place);
+        assert_eq!(run.state.stack.is_home(), goes_home);
     }
 }
 

@@ -15,7 +15,7 @@ impl Run<'_> {
         let from = lab.session().clock();
         // The reruns that mark causes take most of the time, and have no part in the speed.
         (lab.run.running, lab.limits.attribution_events) = (true, 0);
-        (0..seconds * 1_000_000 / FRAME_US).for_each(|_| lab.tick(FRAME_US, &mut || false));
+        (0..seconds * 1_000_000 / FRAME_US).for_each(|_| lab.pass_time(FRAME_US, &mut || false));
         lab.session().clock().since(from)
     }
 

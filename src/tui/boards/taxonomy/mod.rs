@@ -18,13 +18,15 @@ pub(in crate::tui) use tour::ClassTour;
 use faultlab_analysis::experiments::tolerance::{self, Cell, Strength};
 use faultlab_lab::Origin;
 use faultlab_protocols::faults::describe;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
 
 use self::class_descriptions::{ClassDescription, DESCRIPTIONS, NESTED_CLASS_COUNT};
-use super::{BoardRequest, tolerance_cells};
+use super::{Board, tolerance_cells};
 use crate::tui::input::command::{Arrow, Command};
 use crate::tui::lab::Lab;
-use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::screen::Offer;
+use crate::tui::screen::{Context, Offer, Request, builtin_content, say};
+use crate::tui::views::view_inputs::Drawn;
 
 /// The command that moves the focus between the classes and the table.
 const SWITCH_FOCUS: Command = Command::NextPane;
@@ -75,13 +77,6 @@ impl Taxonomy {
     pub(in crate::tui) fn select(&mut self, index: usize) {
         self.selected = index.min(DESCRIPTIONS.len() - 1);
         self.focus_classes();
-    }
-
-    pub(super) fn move_selection(&mut self, direction: Arrow) {
-        match self.selected_row {
-            Some(row) => self.move_in_table(row, direction),
-            None => self.move_in_classes(direction),
-        }
     }
 
     fn move_in_classes(&mut self, direction: Arrow) {
@@ -135,7 +130,7 @@ impl Taxonomy {
     }
 
     /// Handles a command, or returns `None` if it has no special meaning on the taxonomy screen.
-    pub(super) fn handle(&mut self, command: Command) -> Option<BoardRequest> {
+    pub(super) fn handle(&mut self, command: Command) -> Option<Vec<Request>> {
         let description = self.description();
         match command {
             Command::Class(digit) => {
@@ -145,27 +140,20 @@ impl Taxonomy {
             SWITCH_FOCUS => self.focus_table(),
             Command::ClassLesson => {
                 let lesson = builtin_content::open_example(&description.term().see);
-                return Some(BoardRequest::OpenRun(lesson));
+                return Some(vec![lesson.map_or_else(Request::Notify, Request::Open)]);
             }
             Command::OpenIncident => {
                 return Some(match description.incident {
-                    Some(name) => BoardRequest::OpenRun(builtin_content::open_incident(name)),
-                    None => BoardRequest::Notify("No built-in outage shows this class."),
+                    Some(name) => vec![
+                        builtin_content::open_incident(name)
+                            .map_or_else(Request::Notify, Request::Open),
+                    ],
+                    None => say("No built-in outage shows this class."),
                 });
             }
             _ => return None,
         }
-        Some(BoardRequest::Nothing)
-    }
-
-    /// Handles Enter: opens the run with the worst outcome in the selected table cell or, if no
-    /// cell is selected, injects a fault of the selected failure class.
-    pub(super) fn open(&self) -> BoardRequest {
-        if self.table_has_focus() {
-            tolerance_cells::open(self.selected_cell())
-        } else {
-            BoardRequest::Inject(self.description().digit)
-        }
+        Some(Vec::new())
     }
 }
 
@@ -192,4 +180,27 @@ fn class_index(digit: char) -> Option<usize> {
 /// order, and all others rank last.
 fn protocol_rank(protocol: &str) -> usize {
     FEATURED_PROTOCOLS.iter().position(|name| *name == protocol).unwrap_or(FEATURED_PROTOCOLS.len())
+}
+
+impl Board for Taxonomy {
+    fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
+        self.draw_page(context, area, buf, drawn);
+    }
+
+    fn move_selection(&mut self, direction: Arrow) {
+        match self.selected_row {
+            Some(row) => self.move_in_table(row, direction),
+            None => self.move_in_classes(direction),
+        }
+    }
+
+    /// Handles Enter: opens the run with the worst outcome in the selected table cell or, if no
+    /// cell is selected, injects a fault of the selected failure class.
+    fn open(&self) -> Request {
+        if self.table_has_focus() {
+            tolerance_cells::open(self.selected_cell())
+        } else {
+            Request::Inject(self.description().digit)
+        }
+    }
 }

@@ -6,15 +6,14 @@
 use faultlab_course::lessons::course::player::StepCount;
 use faultlab_course::lessons::short_path::{PROGRESS_NAME, Stop};
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Position, Rect};
 
 use super::{Taxonomy, class_index};
-use crate::tui::boards::BoardRequest;
+use crate::tui::boards::Board;
 use crate::tui::input::command::{Arrow, CLASSES, Command, Scope};
 use crate::tui::page;
-use crate::tui::screen_context::Context;
-use crate::tui::screen_context::footer::Footer;
-use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
+use crate::tui::screen::footer::Footer;
+use crate::tui::screen::{Context, Host, Layer, Offer, Request, Screen, say};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
@@ -68,24 +67,42 @@ impl ClassTour {
             Err(reason) => say(reason),
         }
     }
-
-    /// Carries out a command that means the same as on the taxonomy screen.
-    fn delegate(&mut self, command: Command) -> Option<Vec<Request>> {
-        Some(match self.taxonomy.handle(command)? {
-            BoardRequest::OpenRun(Ok(start)) => vec![Request::Open(start)],
-            BoardRequest::OpenRun(Err(reason)) => say(reason),
-            BoardRequest::Notify(message) => say(message),
-            _ => Vec::new(),
-        })
-    }
 }
 
 impl Screen for ClassTour {
-    fn name(&self) -> &str {
-        TITLE
+    fn layer(&self) -> Layer {
+        Layer::Page
     }
 
-    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+    fn name(&self) -> Option<&str> {
+        Some(TITLE)
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Taxonomy
+    }
+
+    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+        // After the last class, the path continues with its last lesson, on the Facebook outage.
+        let next = if self.is_at_last() { "next: Facebook 2021" } else { "next class" };
+        let inject_help = "Injects this class into a live cluster. Esc returns.";
+        let mut offers = vec![
+            Offer::new(&[Command::Open], next, "Goes on along the 30-minute path."),
+            Offer::new(&[INJECT], "inject", inject_help),
+            Offer::new(&CLASSES, "choose", "Shows that class."),
+            Offer::of(Command::ClassLesson, "lesson"),
+            Offer::new(&[Command::OpenLab], "lab", inject_help),
+            Offer::new(&[Command::StepBack], "back", "Goes back one class."),
+            Offer::new(&[Command::Back], "leave", "Leaves the path. Your place is saved."),
+        ];
+        if self.taxonomy.description().incident.is_some() {
+            offers.push(Offer::of(Command::OpenIncident, "outage"));
+        }
+        offers
+    }
+
+    fn handle(&mut self, command: Command, host: &mut Host<'_>) -> Option<Vec<Request>> {
+        let context = &host.context();
         match command {
             Command::Open => return Some(self.advance(context)),
             Command::Glossary => return Some(vec![Request::Glossary(self.glossary_text())]),
@@ -105,14 +122,14 @@ impl Screen for ClassTour {
             Command::UP => self.taxonomy.move_selection(Arrow::Up),
             Command::DOWN => self.taxonomy.move_selection(Arrow::Down),
             Command::Class(_) | Command::ClassLesson | Command::OpenIncident => {
-                return self.delegate(command);
+                return self.taxonomy.handle(command);
             }
             _ => return None,
         }
         Some(Vec::new())
     }
 
-    fn click(&mut self, row: Option<usize>, _: &Context<'_>) -> Vec<Request> {
+    fn click(&mut self, row: Option<usize>, _: Position, _: &mut Host<'_>) -> Vec<Request> {
         if let Some(row) = row {
             self.taxonomy.select(row);
         }
@@ -147,33 +164,8 @@ impl Screen for ClassTour {
         0
     }
 
-    fn screen_reader_text(&self) -> String {
+    fn screen_reader_text(&self, _: &Context<'_>) -> String {
         let term = self.taxonomy.description().term();
         format!("{}: {}", term.name, term.definition)
-    }
-}
-
-impl Commands for ClassTour {
-    fn scope(&self) -> Scope {
-        Scope::Taxonomy
-    }
-
-    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
-        // After the last class, the path continues with its last lesson, on the Facebook outage.
-        let next = if self.is_at_last() { "next: Facebook 2021" } else { "next class" };
-        let inject_help = "Injects this class into a live cluster. Esc returns.";
-        let mut offers = vec![
-            Offer::new(&[Command::Open], next, "Goes on along the 30-minute path."),
-            Offer::new(&[INJECT], "inject", inject_help),
-            Offer::new(&CLASSES, "choose", "Shows that class."),
-            Offer::of(Command::ClassLesson, "lesson"),
-            Offer::new(&[Command::OpenLab], "lab", inject_help),
-            Offer::new(&[Command::StepBack], "back", "Goes back one class."),
-            Offer::new(&[Command::Back], "leave", "Leaves the path. Your place is saved."),
-        ];
-        if self.taxonomy.description().incident.is_some() {
-            offers.push(Offer::of(Command::OpenIncident, "outage"));
-        }
-        offers
     }
 }

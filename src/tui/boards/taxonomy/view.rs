@@ -33,7 +33,7 @@ use crate::tui::boards::scrolling_table::Grid;
 use crate::tui::boards::{self, tolerance_cells};
 use crate::tui::input::command::Command;
 use crate::tui::input::fault_keys;
-use crate::tui::screen_context::{Context, builtin_content};
+use crate::tui::screen::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{Prose, split_top};
@@ -89,7 +89,7 @@ impl BoxSize {
 }
 
 impl Taxonomy {
-    pub(in crate::tui::boards) fn draw(
+    pub(super) fn draw_page(
         &self,
         context: &Context<'_>,
         area: Rect,
@@ -97,7 +97,7 @@ impl Taxonomy {
         drawn: &mut Drawn,
     ) {
         let theme = context.theme;
-        let count = context.lab.map_or(0, |lab| lab.injected_classes().len());
+        let count = context.lab().map_or(0, |lab| lab.injected_classes().len());
         let injected = format!("you have injected {count} of {} classes", DESCRIPTIONS.len());
         let body = boards::draw_title(theme, "The nine failure classes", &injected, area, buf);
 

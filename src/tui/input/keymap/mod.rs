@@ -15,14 +15,14 @@ mod parse_file;
 use std::fmt;
 use std::sync::LazyLock;
 
-pub(crate) use hints::Hints;
-pub use key_names::parse;
 use key_names::{display_name, normalize};
 use parse_file::File;
 
-use super::command::{Command, Scope};
+use super::command::{Command, Scope, TalkAction};
 use super::{Code, Key, Modifiers};
-use crate::tui::input::command::TalkAction;
+
+pub(crate) use hints::Hints;
+pub use key_names::parse;
 
 /// Maximum size of a keymap file: many times what it takes to bind every action.
 pub(crate) const KEYMAP_MAX_BYTES: usize = 64 * 1024;
@@ -137,6 +137,13 @@ impl Keymap {
             Code::Esc => Some(Command::Back),
             _ => None,
         })
+    }
+
+    /// Returns what a key means in a text field. F1 opens the help there, but `?` is typed.
+    pub(crate) fn text_command(&self, key: Key) -> Command {
+        let is_help = !matches!(key.code, Code::Char(_))
+            && self.command(Scope::Lab, key) == Some(Command::Help);
+        if is_help { Command::Help } else { Command::Typed(key) }
     }
 
     /// Lists the commands that a key has in `scope`.

@@ -12,7 +12,7 @@ use faultlab_sim::{Address, EventId, Instant, Span};
 use super::packets::motion::Motion;
 use super::partition::{OneWay, Partition, Passes};
 use super::playback::Playback;
-use crate::tui::screen_context::startup_options::first_run;
+use crate::tui::screen::startup_options::first_run;
 use crate::tui::views::view_inputs::RunView;
 
 #[test]

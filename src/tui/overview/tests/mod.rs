@@ -9,7 +9,7 @@ use super::headline::layout::wrap_explanation;
 use super::*;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::{Lab, build_control_hints};
-use crate::tui::screen_context::startup_options::first_run;
+use crate::tui::screen::startup_options::first_run;
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::Theme;
 
@@ -21,7 +21,7 @@ fn drawn(lab: &Lab, (width, height): (u16, u16), theme: &Theme) -> String {
         snapshot: &lab.run.snapshot,
         active_findings: &active,
         faults: &lab.run.faults,
-        chains: &lab.explanations,
+        chains: &lab.causes.chains,
     };
     let (options, keymap) = (ViewOptions::at_rest(theme), Keymap::default());
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));

@@ -7,6 +7,7 @@ use faultlab_support::share;
 use super::super::SCENARIOS;
 use super::Lecturer;
 use crate::tui::input::fault_keys;
+use crate::tui::lab::guidance::NoGuide;
 use crate::tui::views::view_inputs::Selection;
 
 fn is_latent(lecturer: &mut Lecturer) -> bool {
@@ -67,7 +68,7 @@ fn no_hint_heals_a_latent_fault_and_its_keys_activate_it() {
             let mut lecturer = Lecturer::in_lab(name);
             let last = lecturer.session().scenario().nodes;
             lecturer.lab().run.selection = Selection::Member(Address::Node(last));
-            lecturer.lab().inject(variant);
+            lecturer.lab().inject(variant, &mut NoGuide);
             lecturer.skip(3_500);
             if !is_latent(&mut lecturer) {
                 continue;

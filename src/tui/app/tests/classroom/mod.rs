@@ -13,13 +13,14 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::tui::app::draw::draw;
-use crate::tui::app::state::State;
 use crate::tui::app::{input, tick};
+use crate::tui::incident::IncidentPlayer;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
+use crate::tui::lab::drawing::with_run_view;
 use crate::tui::overview::focus::Narration;
-use crate::tui::screen_context::startup_options::{StartScreen, StartupOptions};
-use crate::tui::screen_context::{builtin_content, with_run_view};
+use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::{State, builtin_content};
 
 const FRAME_US: u64 = 200_000;
 
@@ -38,11 +39,15 @@ impl Lecturer {
     }
 
     fn lab(&mut self) -> &mut Lab {
-        self.0.lab.as_mut().expect("an open run")
+        self.0.lab_mut().expect("an open run")
+    }
+
+    fn player(&mut self) -> &mut IncidentPlayer {
+        self.0.stack.get_mut().expect("an incident")
     }
 
     fn session(&self) -> &Session {
-        self.0.lab.as_ref().expect("an open run").session()
+        self.0.lab().expect("an open run").session()
     }
 
     fn press(&mut self, keys: &str) {
@@ -84,7 +89,7 @@ impl Lecturer {
             tick(&mut self.0, FRAME_US, &mut || false);
             screens.push_str(&self.screen());
             let context = self.0.context();
-            let lab = context.lab.expect("an open run");
+            let lab = context.lab().expect("an open run");
             let is_over = with_run_view(&context, lab, |run, _| {
                 lab.summary(&run).narration.is_some_and(Narration::has_verdict)
             });

@@ -7,11 +7,11 @@ use faultlab_support::share;
 
 use super::super::SCENARIOS;
 use super::Lecturer;
-use crate::tui::app::state::Overlay;
-use crate::tui::screen_context::builtin_content;
+use crate::tui::screen::builtin_content;
+use crate::tui::search::Palette;
 
 fn other(lecturer: &Lecturer) -> &Session {
-    let lab = lecturer.0.lab.as_ref().expect("an open run");
+    let lab = lecturer.0.lab().expect("an open run");
     &lab.comparison.as_ref().expect("a comparison").run.session
 }
 
@@ -59,7 +59,9 @@ fn every_number_of_the_menu_turns_one_way_at_least() {
                 lecturer.press("=");
                 input_row(&mut lecturer, place);
                 lecturer.press(key);
-                if lecturer.0.overlay.take().is_none() {
+                if lecturer.0.stack.has_overlay() {
+                    lecturer.0.stack.close_overlays();
+                } else {
                     values.push(value(other(&lecturer), path));
                     lecturer.lab().close_comparison();
                 }
@@ -102,7 +104,7 @@ fn the_search_recalls_earlier_settings() {
     ];
     for (keys, expected) in steps {
         lecturer.press(keys);
-        let Some(Overlay::Palette(palette)) = &lecturer.0.overlay else { panic!("no search") };
+        let palette: &Palette = lecturer.0.stack.get().expect("the search is open");
         assert_eq!(palette.input.value(), expected, "{keys}");
     }
     lecturer.press("⏎");

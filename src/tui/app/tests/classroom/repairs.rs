@@ -5,8 +5,9 @@ use faultlab_lab::{Names, Replay};
 use faultlab_support::share;
 
 use super::Lecturer;
-use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::incident::IncidentPlayer;
+use crate::tui::screen::builtin_content;
+use crate::tui::screen::startup_options::StartScreen;
 
 fn at(incident: &str, time: &str) -> Lecturer {
     let mut lecturer = Lecturer::at(builtin_content::open_incident(incident).expect("built in"));
@@ -17,8 +18,8 @@ fn at(incident: &str, time: &str) -> Lecturer {
 /// Simulates the rest of the day.
 fn whole_day(lecturer: &mut Lecturer) -> IncidentRun {
     lecturer.wait();
-    let lab = lecturer.lab();
-    lab.incident.player().expect("an incident").known_run(lab.session())
+    let player: &IncidentPlayer = lecturer.0.stack.get().expect("an incident");
+    player.known_run(lecturer.session())
 }
 
 fn figure(day: &IncidentRun, name: &str) -> f64 {
@@ -105,9 +106,9 @@ fn the_lab_opens_on_the_failing_part_and_can_repair_it() {
         let before = lecturer.session().scenario().clone();
         lecturer.press("0");
         assert_eq!(*lecturer.session().scenario() == before, name == "github-2018", "{name}");
-        assert!(lecturer.lab().incident.is_parked(), "{name}");
+        assert!(lecturer.player().is_parked, "{name}");
         lecturer.press("⎋");
-        assert!(!lecturer.lab().incident.is_parked(), "{name}");
+        assert!(!lecturer.player().is_parked, "{name}");
     }
 }
 

@@ -8,15 +8,18 @@ use faultlab_sim::{ProcessState, Role};
 use faultlab_support::share;
 
 use super::Lecturer;
-use crate::tui::app::controllers::navigate_talk;
-use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::front::Front;
+use crate::tui::incident::IncidentPlayer;
+use crate::tui::lab::Lab;
+use crate::tui::lab::comparison::menu_rows::Choice;
+use crate::tui::screen::builtin_content;
+use crate::tui::talk::Presenter;
+use crate::tui::talk::navigate;
 
 fn on_slide(talk: &str, slide: &str) -> Lecturer {
     let mut lecturer = Lecturer::at(builtin_content::open_talk(talk).expect("it is built in"));
-    let beats = &lecturer.0.presenter.as_ref().expect("a talk").talk.slides;
+    let beats = &lecturer.0.presenter().expect("a talk").talk.slides;
     let index = beats.iter().position(|beat| beat.name == slide).expect("such a slide");
-    navigate_talk::jump_to(&mut lecturer.0, TalkPosition::slide_end(index));
+    navigate::jump_to(&mut lecturer.0, TalkPosition::slide_end(index));
     lecturer
 }
 
@@ -30,20 +33,23 @@ fn nodes(session: &Session) -> Vec<(ProcessState, Role, u64)> {
 fn every_slide_opens_in_a_running_lab_and_one_key_returns() {
     for name in share(TALKS.iter().map(|(name, _)| *name)) {
         let mut lecturer = Lecturer::at(builtin_content::open_talk(name).expect("it is built in"));
-        let stops: Vec<_> = lecturer.0.presenter.as_ref().expect("a talk").talk.stops().collect();
+        let stops: Vec<_> = lecturer.0.presenter().expect("a talk").talk.stops().collect();
         for stop in stops.into_iter().filter(|stop| stop.phase != Phase::Title) {
-            navigate_talk::jump_to(&mut lecturer.0, stop);
+            navigate::jump_to(&mut lecturer.0, stop);
             let slide = lecturer.screen();
             let first = lecturer.session().clone();
             lecturer.press("F");
-            let show = lecturer.0.presenter.as_ref().expect("a talk");
+            let show = lecturer.0.presenter().expect("a talk");
             let shown =
                 show.runs_if_several().get(show.opened_run).map_or(&first, |(_, session)| session);
             // A message that the slide holds back arrives when the clock starts.
             let is_settled = shown.waiting().is_empty();
             let before = nodes(shown);
             let place = format!("{name} {stop:?}");
-            assert!(matches!(lecturer.0.front(), Front::Lab(_) | Front::Incident(_)), "{place}");
+            assert!(
+                lecturer.0.stack.top_is::<Lab>() || lecturer.0.stack.top_is::<IncidentPlayer>(),
+                "{place}"
+            );
             if lecturer.session().scenario().services().is_none() {
                 assert!(!is_settled || nodes(lecturer.session()) == before, "{place}");
                 assert!(!lecturer.session().scenario().monitors.is_empty(), "{place}");
@@ -98,12 +104,12 @@ fn the_fix_plays_to_its_verdict_without_a_question() {
         lecturer.sees("Compare with the nodes in three zones");
         lecturer.press(keys);
         lecturer.wait();
-        assert!(lecturer.0.overlay.is_none(), "{keys}: {}", lecturer.screen());
+        assert!(!lecturer.0.stack.has_overlay(), "{keys}: {}", lecturer.screen());
         lecturer.sees("spread over three zones");
         assert!(lecturer.watch().contains("wins term 2"), "{keys}");
         lecturer.sees("Tolerated");
         lecturer.press("r");
-        assert!(matches!(lecturer.0.front(), Front::Slide(..)), "{keys}");
+        assert!(lecturer.0.stack.top_is::<Presenter>(), "{keys}");
     }
 }
 
@@ -116,7 +122,7 @@ fn outside_a_talk_the_run_before_the_fix_is_kept() {
     let digest = lecturer.session().digest();
     lecturer.press("wf");
     lecturer.wait();
-    assert!(lecturer.0.overlay.is_none() && lecturer.session().commands().is_empty());
+    assert!(!lecturer.0.stack.has_overlay() && lecturer.session().commands().is_empty());
     lecturer.press("⎋");
     assert_eq!(lecturer.session().digest(), digest);
 }
@@ -155,9 +161,7 @@ fn anomaly_detection_is_offered_for_a_rare_gray_failure_and_notices_it() {
     assert!(!lecturer.screen().contains("ALARM"));
     let rows = lecturer.lab().comparisons();
     let anomaly = rows.iter().find(|row| row.to_string() == "with anomaly detection");
-    let Some(crate::tui::lab::comparison_menu::Choice::Run(anomaly)) =
-        anomaly.map(|row| &row.choice)
-    else {
+    let Some(Choice::Run(anomaly)) = anomaly.map(|row| &row.choice) else {
         panic!("it is offered")
     };
     lecturer.lab().open_comparison(anomaly);

@@ -3,10 +3,10 @@
 use faultlab_lab::{Replay, incidents};
 
 use super::Lecturer;
-use crate::tui::app::state::Overlay;
 use crate::tui::app::tick;
-use crate::tui::screen_context::builtin_content;
-use crate::tui::screen_context::startup_options::StartScreen;
+use crate::tui::lab::dialogs::share::Share;
+use crate::tui::screen::builtin_content;
+use crate::tui::screen::startup_options::StartScreen;
 
 const TEMPLATE: &str = include_str!("../../../../../assets/start/incident.ron");
 
@@ -160,13 +160,11 @@ fn a_shared_run_opens_on_the_same_screen() {
         if keys.ends_with("0⇥") {
             lecturer.wait();
         }
-        lecturer.lab().incident.shown_mut().expect("an incident").trip_us = None;
+        lecturer.player().trip_us = None;
         let before = lecturer.screen();
         lecturer.press("s");
         lecturer.wait();
-        let Some(Overlay::Share(shared)) = lecturer.0.overlay.as_ref() else {
-            panic!("{keys}: no token")
-        };
+        let Some(Share { shared, .. }) = lecturer.0.stack.get() else { panic!("{keys}: no token") };
 
         let replay = Replay::from_token(&shared.token).expect("a token");
         let session = Box::new(replay.open().expect("it replays"));

@@ -12,8 +12,9 @@ use super::super::{Run, SCENARIOS, Tally};
 use super::{LARGE, SMALL, one_line};
 use crate::tui::app::should_exit;
 use crate::tui::input::Code;
-use crate::tui::lab::comparison_menu::Group;
-use crate::tui::screen_context::startup_options::Shared;
+use crate::tui::lab::comparison::menu_rows::Group;
+use crate::tui::lab::guidance::NoGuide;
+use crate::tui::screen::startup_options::Shared;
 use crate::tui::views::view_inputs::Selection;
 
 fn in_two_zones(nodes: u16, kind: &str) -> String {
@@ -105,7 +106,7 @@ fn a_new_branch_takes_its_later_faults_from_the_other_run_too() {
     run.open_other(Change::Setting("heartbeat=40ms".to_owned()));
     run.go_back_to(1_500);
     let fault = FaultSpec::CrashStop { node: Target::Node(Address::Node(3)) };
-    run.lab().apply(RunCommand::Inject { fault, heal_after: None });
+    run.lab().apply(RunCommand::Inject { fault, heal_after: None }, &mut NoGuide);
     run.advance(700);
     assert_eq!(down(&run.other()), [3]);
     run.lab().switch_branch(0);

@@ -14,6 +14,7 @@ use faultlab_support::share;
 use super::super::{Run, Tally};
 use super::{LARGE, SMALL, instances, one_line};
 use crate::tui::input::Code;
+use crate::tui::lab::guidance::NoGuide;
 use crate::tui::views::view_inputs::Selection;
 
 /// Each scenario, with words that only its own picture has, and words that only the other run's
@@ -216,7 +217,8 @@ fn a_defence_is_offered_only_where_it_can_make_a_difference() {
     let mut tally = Tally::default();
     for (node, is_on, is_offered) in [(1, false, true), (2, false, false), (1, true, false)] {
         let mut run = Run::open("steady", 1, &mut tally);
-        run.lab().apply(RunCommand::Set { switch: "check_quorum".to_owned(), on: is_on });
+        run.lab()
+            .apply(RunCommand::Set { switch: "check_quorum".to_owned(), on: is_on }, &mut NoGuide);
         run.lab().run.selection = Selection::Member(Address::Node(node));
         run.press("88");
         run.advance(100);

@@ -24,7 +24,7 @@ fn the_steps_come_first_and_the_causes_and_earlier_failures_follow() {
     );
     assert!(first.contains("Without F2") && !first.contains("F1"), "{first}");
     let mut later = String::new();
-    for _ in 1..run.lab().why.questions.count() {
+    for _ in 1..run.explanation().expect("it is open").0.questions.count() {
         run.key(Code::Tab);
         run.finish();
         later.push_str(&run.text(SMALL));
@@ -42,7 +42,7 @@ fn the_steps_offer_the_fix_and_lead_back_to_their_moments() {
     run.press("8d");
     let seen = run.see_walkthrough();
     run.ask_why();
-    while !run.lab().remedy_search.as_ref().expect("a search").has_tested_all_fixes() {
+    while !run.lab().causes.search.as_ref().expect("a search").has_tested_all_fixes() {
         tick(&mut run.state, 0, &mut || true);
     }
     let page = one_line(&run.text(SMALL));
@@ -174,10 +174,10 @@ fn no_fix_is_ruled_out_before_the_hint_offers_a_defence() {
     run.press("66");
     run.see_walkthrough();
     run.ask_why();
-    while !run.lab().remedy_search.as_ref().expect("a search").has_tested_all_fixes() {
+    while !run.lab().causes.search.as_ref().expect("a search").has_tested_all_fixes() {
         tick(&mut run.state, 0, &mut || true);
     }
-    assert!(run.lab().remedy_search.as_ref().is_some_and(|search| search.summary.is_empty()));
+    assert!(run.lab().causes.search.as_ref().is_some_and(|search| search.summary.is_empty()));
     assert!(!run.text(SMALL).contains("No fix"), "{}", run.text(SMALL));
 }
 

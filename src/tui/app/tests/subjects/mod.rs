@@ -15,6 +15,7 @@ use super::stage::Screen;
 use super::{Run, Tally, default_variants, in_every_protocol};
 use crate::tui::app::{input, tick};
 use crate::tui::input::Code;
+use crate::tui::lab::guidance::NoGuide;
 use crate::tui::overview::focus::Narration;
 use crate::tui::overview::headline::Headline;
 
@@ -68,7 +69,7 @@ impl Run<'_> {
     /// Injects the fault of a protocol's second experiment, without the first.
     fn inject_beyond(&mut self, protocol: &str) {
         let fault = ProtocolExperiments::find(protocol).expect("a tour").beyond.fault.clone();
-        self.lab().apply(RunCommand::Inject { fault, heal_after: None });
+        self.lab().apply(RunCommand::Inject { fault, heal_after: None }, &mut NoGuide);
         self.lab().refresh();
     }
 
@@ -77,12 +78,9 @@ impl Run<'_> {
         self.lab().limits.attribution_events = 0;
         loop {
             tick(&mut self.state, 0, &mut || true);
+            let is_analysing = self.is_analysing();
             let lab = self.lab();
-            if !(lab.why.is_waiting
-                || lab.analysis.is_some()
-                || lab.run.jump.is_some()
-                || lab.waits_for_other())
-            {
+            if !(is_analysing || lab.run.jump.is_some() || lab.waits_for_other()) {
                 return;
             }
         }
@@ -144,8 +142,8 @@ impl Run<'_> {
             flaws.push(format!("no step shows what has contained it\n{page}"));
         }
         for step in &seen.steps {
-            let place = self.lab().sentences().iter().position(|sentence| sentence.text == step);
-            while self.lab().selected_sentence() < place {
+            let place = self.sentences().iter().position(|sentence| sentence.text == step);
+            while self.selected_sentence() < place {
                 self.key(Code::Down);
             }
             let text = self.text(LARGE);
@@ -225,7 +223,7 @@ fn without_steps_all_three_name_the_headlines_key_or_node() {
         let named = names(&headline);
         assert!(!named.is_empty(), "{headline}");
         let page = run.ask_why();
-        let explained = run.lab().explanations[0].finding.text.clone();
+        let explained = run.lab().causes.chains[0].finding.text.clone();
         assert!(named.is_subset(&names(&explained)), "{headline}\n{explained}\n{page}");
         run.key(Code::Esc);
         run.compare();

@@ -11,6 +11,7 @@ use faultlab_support::share;
 use super::super::witness::Witness;
 use super::super::{Run, SCENARIOS, Tally};
 use super::{SMALL, Telling};
+use crate::tui::lab::guidance::NoGuide;
 use crate::tui::views::view_inputs::Selection;
 
 type IsWanted = fn(&Fact) -> bool;
@@ -204,7 +205,7 @@ fn a_verdict_changes_with_the_run_and_outlasts_a_switch() {
     let mut run = Run::open("steady", 1, &mut tally);
     let leak = run.telling_of("5m");
     assert!(leak.verdict.starts_with("Degraded"), "{leak:#?}");
-    run.lab().apply(RunCommand::Set { switch: "pre_vote".to_owned(), on: true });
+    run.lab().apply(RunCommand::Set { switch: "pre_vote".to_owned(), on: true }, &mut NoGuide);
     // The leak ends in a crash, and so in a failover.
     run.advance(6_000);
     assert!(run.shows("no request has failed") && !run.shows("Degraded"), "{}", run.screen(SMALL));
@@ -240,8 +241,8 @@ fn an_error_that_is_over_is_asked_about_in_the_past_tense() {
     run.press("2k");
     run.advance(8_000);
     run.press("w");
-    while run.lab().analysis.is_some() {
-        run.lab().tick(0, &mut || false);
+    while run.lab().causes.analysis.is_some() {
+        run.lab().pass_time(0, &mut || false);
     }
     let text = run.screen((120, 36));
     assert!(text.contains("Why did n3 lack data?"), "{text}");

@@ -10,7 +10,7 @@ use super::SMALL;
 
 impl Run<'_> {
     fn links(&mut self) -> Vec<Link> {
-        self.lab().sentences().iter().map(|sentence| sentence.link).collect()
+        self.sentences().iter().map(|sentence| sentence.link).collect()
     }
 }
 

@@ -51,7 +51,7 @@ impl Run<'_> {
         let mut telling = Telling::default();
         for _ in 0..FRAMES_MAX {
             self.play_frame();
-            self.witness.catch_up(self.state.lab.as_ref().expect("an open run").session());
+            self.witness.catch_up(self.state.lab().expect("an open run").session());
             self.read_frame(&mut telling);
             if !telling.verdict.is_empty() {
                 break;
