@@ -22,6 +22,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 struct Shared {
     emulator: vt100::Parser,
+    output: Vec<u8>,
     last_output: Instant,
 }
 
@@ -81,7 +82,8 @@ impl Pty {
         let writer = pair.master.take_writer().expect("a writer");
         let (rows, cols) = size(at.0, at.1);
         let emulator = vt100::Parser::new(rows, cols, 0);
-        let shared = Arc::new(Mutex::new(Shared { emulator, last_output: Instant::now() }));
+        let shared = Shared { emulator, output: Vec::new(), last_output: Instant::now() };
+        let shared = Arc::new(Mutex::new(shared));
         let reader_shared = shared.clone();
         let closing = Arc::new(AtomicBool::new(false));
         let is_closing = closing.clone();
@@ -92,6 +94,7 @@ impl Pty {
             {
                 let mut shared = reader_shared.lock().expect("no test panics with the lock");
                 shared.emulator.process(&bytes[..count]);
+                shared.output.extend(&bytes[..count]);
                 shared.last_output = Instant::now();
             }
         });
@@ -102,19 +105,32 @@ impl Pty {
     /// Closes the terminal, as if the user closed its window. Call this only while the program is
     /// producing output, because the reader thread notices the request to stop only after a read.
     pub fn close(&mut self) {
+        self.close_after("");
+    }
+
+    /// Sends `text`, which must make the program write something, and then closes the terminal.
+    pub fn close_after(&mut self, text: &str) {
         self.closing.store(true, Ordering::Relaxed);
+        self.send(text);
         // Wait for the reader thread to end before dropping the pseudo-terminal. That thread has
         // its own handle to the terminal, which keeps it open until the thread's next read returns.
         self.reader.take().expect("a window is closed once").join().expect("it panics nowhere");
+        // Let the program finish its frame, or the failed write would tell it of the hang-up.
+        std::thread::sleep(Duration::from_millis(200));
         self.window = None;
     }
 
     /// Sends `text` as keyboard input.
     pub fn send(&mut self, text: &str) {
+        self.send_bytes(text.as_bytes());
+    }
+
+    /// Sends input that need not be UTF-8.
+    pub fn send_bytes(&mut self, bytes: &[u8]) {
         // Ignore write errors: they mean that the program has exited, which the test's later
         // assertions detect.
         let (_, writer) = self.window.as_mut().expect("the window is open");
-        let _ = writer.write_all(text.as_bytes());
+        let _ = writer.write_all(bytes);
         let _ = writer.flush();
     }
 
@@ -138,6 +154,11 @@ impl Pty {
     /// Returns the text on the screen.
     pub fn text(&self) -> String {
         self.with_shared(|shared| shared.emulator.screen().contents())
+    }
+
+    /// Returns all that the program has written, including its escape sequences.
+    pub fn output(&self) -> String {
+        self.with_shared(|shared| String::from_utf8_lossy(&shared.output).into_owned())
     }
 
     /// Waits until the screen satisfies `condition`. `what` describes the condition in the timeout

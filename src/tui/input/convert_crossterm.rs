@@ -8,13 +8,19 @@ use ratatui::layout::Position;
 
 use super::{Code, Event, Key, Modifiers, Mouse};
 
+/// Maximum number of pasted bytes kept. A text field handles each character as a key, so pasting a
+/// large file by mistake would take seconds.
+const PASTE_MAX: usize = 64 * 1024;
+
 impl From<&CrosstermEvent> for Event {
     fn from(event: &CrosstermEvent) -> Event {
         match event {
             CrosstermEvent::Key(key) if key.is_press() || key.is_repeat() => Event::Key(key.into()),
             CrosstermEvent::Mouse(event) => convert_mouse(*event),
             CrosstermEvent::Resize(columns, rows) => Event::Resize(*columns, *rows),
-            CrosstermEvent::Paste(text) => Event::Paste(text.clone()),
+            CrosstermEvent::Paste(text) => {
+                Event::Paste(text[..text.floor_char_boundary(PASTE_MAX)].to_owned())
+            }
             _ => Event::Other,
         }
     }

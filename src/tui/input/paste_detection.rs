@@ -1,5 +1,5 @@
-//! Recognises pasted text by how fast it arrives. Windows consoles and terminals without bracketed
-//! paste deliver it as a burst of key presses.
+//! Recognises pasted text by how fast it arrives. On Windows, crossterm has no bracketed paste, and
+//! delivers the text as a burst of key presses.
 //!
 //! Non-goals: short pastes, which are indistinguishable from the keys that a script or a
 //! presentation remote sends.
@@ -39,11 +39,16 @@ pub(crate) async fn detect_pastes(
     input: &mut Input,
     batch: &mut Vec<TimedEvent>,
 ) -> Vec<InputItem> {
+    // Unix terminals mark a paste, so no key has to wait for the next.
+    if cfg!(unix) {
+        return batch.drain(..).map(|(_, event)| InputItem::Event(event)).collect();
+    }
+
     let began = Instant::now();
     let mut splitter = Splitter::default();
     loop {
         for (read_at, event) in batch.drain(..) {
-            splitter.push(read_at, Event::from(&event));
+            splitter.push(read_at, event);
         }
 
         let delay_max = if splitter.is_burst() { PASTE_DELAY_MAX } else { TYPING_DELAY_MAX };
@@ -85,9 +90,8 @@ impl Splitter {
             self.last_read = Some(read_at);
             self.text.push(c);
             self.keys.push(event);
-        } else if event != Event::Other {
-            // `event` is not a character, so it ends any paste in progress. `Event::Other` is
-            // ignored instead, because Windows sends one for the release of each pasted key.
+        } else {
+            // `event` is not a character, so it ends any paste in progress.
             self.flush();
             self.items.push(InputItem::Event(event));
         }

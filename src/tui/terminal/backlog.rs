@@ -35,25 +35,25 @@ impl Backlog {
     }
 
     pub(crate) fn has_key(&self) -> bool {
-        self.events.iter().any(|(_, event)| matches!(Event::from(event), Event::Key(_)))
+        self.events.iter().any(|(_, event)| matches!(event, Event::Key(_)))
     }
 
     /// Counts the presses of Esc among the `events`.
     pub(crate) fn count_escapes(&self) -> usize {
-        self.events.iter().filter(|(_, event)| is_escape(&Event::from(event))).count()
+        self.events.iter().filter(|(_, event)| is_escape(event)).count()
     }
 
     /// Returns whether Ctrl-c is queued.
     pub(crate) fn has_interrupt(&self) -> bool {
         self.items.iter().any(|item| is_control_item(item, 'c'))
-            || self.events.iter().any(|(_, event)| is_control(&Event::from(event), 'c'))
+            || self.events.iter().any(|(_, event)| is_control(event, 'c'))
     }
 
     /// Removes each queued Ctrl-z. Returns whether there was one.
     pub(crate) fn take_suspend_key(&mut self) -> bool {
         let count_before = self.items.len() + self.events.len();
         self.items.retain(|item| !is_control_item(item, 'z'));
-        self.events.retain(|(_, event)| !is_control(&Event::from(event), 'z'));
+        self.events.retain(|(_, event)| !is_control(event, 'z'));
         self.items.len() + self.events.len() < count_before
     }
 
@@ -67,7 +67,7 @@ impl Backlog {
             _ => is_control(event, 'c') || is_control(event, 'z'),
         };
         self.items.retain(|item| matches!(item, InputItem::Event(event) if should_keep(event)));
-        self.events.retain(|(_, event)| should_keep(&Event::from(event)));
+        self.events.retain(|(_, event)| should_keep(event));
     }
 }
 
@@ -100,21 +100,18 @@ const fn supersedes(next: &InputItem, previous: &InputItem) -> bool {
 mod tests {
     use std::time::Instant;
 
-    use crossterm::event::{self, KeyCode, KeyEvent, KeyModifiers};
-
     use super::*;
+    use crate::tui::input::Modifiers;
 
     #[test]
     fn a_long_wait_forgets_all_but_the_ways_out_and_the_size() {
-        let key = |code, held| event::Event::Key(KeyEvent::new(code, held));
-        let plain = |code| key(code, KeyModifiers::NONE);
-        let interrupt = key(KeyCode::Char('c'), KeyModifiers::CONTROL);
-        let resize = event::Event::Resize(90, 30);
-        let escape = plain(KeyCode::Esc);
+        let interrupt = Event::Key(Key { code: Code::Char('c'), modifiers: Modifiers::CONTROL });
+        let resize = Event::Resize(90, 30);
+        let escape = Event::from(Code::Esc);
         for (escape_keys, first_kept) in [(EscapeKeys::DiscardAll, 1), (EscapeKeys::KeepFirst, 0)] {
             let mut backlog = Backlog::default();
             backlog.items.push_back(InputItem::Event(Code::Enter.into()));
-            let late = [&plain(KeyCode::Char('c')), &escape, &resize, &escape, &interrupt];
+            let late = [&Code::Char('c').into(), &escape, &resize, &escape, &interrupt];
             backlog.events = late.map(|event| (Instant::now(), event.clone())).into();
             backlog.discard_typed_ahead(escape_keys);
 

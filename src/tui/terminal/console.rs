@@ -121,7 +121,7 @@ impl Console {
         let first_new = self.backlog.events.len();
         self.input.take_ready(&mut self.backlog.events);
         for (_, event) in &self.backlog.events[first_new..] {
-            self.needs_repaint |= calls_for_repaint(&Event::from(event));
+            self.needs_repaint |= calls_for_repaint(event);
         }
     }
 
