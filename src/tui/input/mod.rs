@@ -2,7 +2,7 @@
 //!
 //! `event` defines the events shared by the terminal and web builds, and `line_editor` applies them
 //! to text fields. `reader` reads the terminal with crossterm, and `convert_crossterm` converts its
-//! events. `paste_detection` recognises pasted text on Windows, where it is not marked as such.
+//! events. `paste_detection` recognises pasted text that the terminal did not mark.
 //!
 //! The effects of keys are implemented in `app`.
 

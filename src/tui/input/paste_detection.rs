@@ -1,5 +1,5 @@
-//! Recognises pasted text by how fast it arrives. On Windows, crossterm has no bracketed paste, and
-//! delivers the text as a burst of key presses.
+//! Recognises pasted text by how fast it arrives. Windows consoles and terminals without bracketed
+//! paste deliver it as a burst of key presses.
 //!
 //! Non-goals: short pastes, which are indistinguishable from the keys that a script or a
 //! presentation remote sends.
@@ -39,11 +39,6 @@ pub(crate) async fn detect_pastes(
     input: &mut Input,
     batch: &mut Vec<TimedEvent>,
 ) -> Vec<InputItem> {
-    // Unix terminals mark a paste, so no key has to wait for the next.
-    if cfg!(unix) {
-        return batch.drain(..).map(|(_, event)| InputItem::Event(event)).collect();
-    }
-
     let began = Instant::now();
     let mut splitter = Splitter::default();
     loop {

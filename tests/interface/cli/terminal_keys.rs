@@ -143,3 +143,24 @@ fn malformed_input_leaves_the_keys_working() {
     assert_eq!(pty.exit_code(), 0);
     pty.assert_restored();
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_burst_is_a_paste_but_repeated_and_scripted_keys_work() {
+    let mut pty = Pty::start(env!("CARGO_BIN_EXE_faultlab"), &["lab", "raft"], &[], (120, 36));
+    pty.wait_text("None injected");
+    for text in ["11 FL3-4q8s5Hx2\r", "q1\r\n\t2 nodes\n33 crash\n", &"1234q".repeat(4_000)] {
+        pty.send(text);
+        pty.wait_text("Pasted text is ignored");
+        pty.send("?");
+        pty.wait_text("On every screen");
+        pty.send(&format!("{}\x1b", "j".repeat(40)));
+        pty.wait_gone("On every screen");
+        pty.wait_text("None injected");
+        assert!(!pty.text().contains("Pasted text"), "{}", pty.text());
+    }
+    pty.send(":another seed\r");
+    pty.wait_text("Restart with which seed?");
+    pty.send("12345678\r");
+    pty.wait_text("seed 12345678");
+}
