@@ -11,36 +11,25 @@
 use super::key_names::display_name;
 use super::parse_file::{BindingOverride, File};
 use super::{Binding, DEFAULTS, Keymap, KeysError};
-use crate::tui::input::command::{Command, Scope};
+use crate::tui::input::command::{CLASSES, Command, Scope};
 
-/// The lab's commands whose default keys a stored keymap may have given to something else.
-const LATER_DEFAULTS: [Command; 20] = [
-    Command::LabExperiment,
-    Command::Smaller,
-    Command::Larger,
-    Command::OtherRun,
-    Command::SingleBack,
-    Command::SingleStep,
-    Command::Manual,
-    Command::Moment,
-    Command::ChangeProtocol,
-    Command::ServiceLevels,
-    Command::Details,
-    Command::Follow,
-    Command::Again,
-    Command::Home,
-    Command::Remedy,
-    Command::Compare,
-    Command::Observe,
-    Command::Picture,
-    Command::Remedies,
-    Command::Taxonomy,
+/// The commands, besides `CLASSES`, that had their keys in the first release. This list never grows.
+#[rustfmt::skip]
+const FIRST_DEFAULTS: [Command; 37] = [
+    Command::Heal, Command::HealAll, Command::Why, Command::Switches, Command::NewSeed,
+    Command::Share, Command::Run, Command::Next, Command::Previous, Command::NextMilestone,
+    Command::PreviousMilestone, Command::Slower, Command::Faster, Command::GoTo, Command::Beginning,
+    Command::Frontier, Command::SwitchBranch, Command::Open, Command::UP, Command::DOWN,
+    Command::LEFT, Command::RIGHT, Command::PAGE_UP, Command::PAGE_DOWN, Command::NextPane,
+    Command::PreviousPane, Command::Zoom, Command::Table, Command::Lattice, Command::Help,
+    Command::Palette, Command::Theme, Command::Mouse, Command::Motion, Command::Back,
+    Command::Suspend, Command::Quit,
 ];
 
 /// Returns whether a command got its default key after the first release, so that a user's keymap
 /// may bind that key to something else.
 fn has_later_default(command: Command) -> bool {
-    !command.is_of_lab() || matches!(command, Command::Talk(_)) || LATER_DEFAULTS.contains(&command)
+    !CLASSES.contains(&command) && !FIRST_DEFAULTS.contains(&command)
 }
 
 /// A key in a keymap file that another command already has.
