@@ -15,3 +15,26 @@ fn a_page_answers_only_once_it_is_open() {
     assert_eq!(ask(&open)["height"], 24);
     assert_eq!(ask(&resize)["height"], 30);
 }
+
+/// Returns every row of the page, which a resize draws anew.
+fn rows() -> String {
+    ask(&json!({"Resize": [81, 24]}));
+    ask(&json!({"Resize": [80, 24]}))["rows"].to_string()
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_link_ends_the_talk_that_it_interrupts() {
+    let rows_after = |first: &str, link: &str| {
+        ask(&json!({"Open": {"word": first, "today": 0, "size": [80, 24], "calm": true}}));
+        ask(&json!({"Word": link}));
+        // In a talk, either key would return to the slide.
+        for key in ["r", "pagedown"] {
+            ask(&json!({"Button": key}));
+        }
+        rows()
+    };
+    for link in ["homework/silence", "steady", "facebook-2021", "dead-or-silent", "design"] {
+        assert_eq!(rows_after("talk/silence/7", link), rows_after("", link), "{link}");
+    }
+}

@@ -22,12 +22,17 @@ pub(super) fn handle(state: &mut State, key: Key) {
 
 fn press(state: &mut State, key: Key) {
     state.toast = None;
+    let place = |state: &State| (state.stack.is_home(), state.home().selected);
+    let place_before = place(state);
+
     let key = as_digit(state, state.keymap.undo_terminal_quirks(key));
     match command_of(key, &state.context()) {
         Some(command) => perform(state, command),
         None => refuse(state),
     }
-    if state.stack.is_home() {
+
+    // The cluster on the home screen runs only for a while after the user's last move.
+    if place(state) != place_before {
         state.home_mut().wake();
     }
 }

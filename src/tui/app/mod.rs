@@ -26,7 +26,7 @@ pub mod unsaved;
 
 use crate::tui::input::Event;
 use crate::tui::input::command::Command;
-use crate::tui::screen::State;
+use crate::tui::screen::{Screen, State};
 
 #[cfg(feature = "terminal")]
 pub(super) use keys::{is_too_small, keys_can_skip};
@@ -75,8 +75,8 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
     follow(state);
 }
 
-/// Lets each screen catch up with those beneath it. `input`, `perform` and `tick` end with this.
-pub fn follow(state: &mut State) {
-    let requests = state.change_each(state.stack.live(), |screen, host| screen.follow(host));
+/// Lets each screen catch up with those beneath it. Call this after changing a screen.
+pub(crate) fn follow(state: &mut State) {
+    let requests = state.change_each(state.stack.live(), Screen::follow);
     requests::carry_out(state, requests);
 }

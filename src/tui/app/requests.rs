@@ -11,9 +11,13 @@ use crate::tui::screen::{Layer, Request, State};
 use crate::tui::search;
 
 /// If any of the requests replaces a run that is not saved, they all wait for the user to agree.
-pub(super) fn carry_out(state: &mut State, requests: Vec<Request>) {
+pub(super) fn carry_out(state: &mut State, mut requests: Vec<Request>) {
     let replaces_run =
         requests.iter().any(|request| matches!(request, Request::Open(_) | Request::Run(_)));
+    // Both the question and the new run close an overlay. A later `Close` would hit what is beneath.
+    if replaces_run && state.stack.has_overlay() {
+        requests.retain(|request| !matches!(request, Request::Close));
+    }
     let carry_out_all = |state: &mut State| {
         for request in requests {
             carry_out_one(state, request);

@@ -84,9 +84,9 @@ impl State {
         // Anything that is opened from the home screen replaces the pages too.
         let loses_page = self.stack.is_home() && self.stack.unsaved_work().is_some();
         if self.has_unsaved_run() || loses_page {
-            ask(self, command, Box::new(change))
+            ask(self, command, Box::new(change));
         } else {
-            change(self)
+            change(self);
         }
     }
 }
@@ -120,7 +120,7 @@ fn ask(state: &mut State, command: Command, change: Change) {
 /// The question whether to discard unsaved work.
 pub struct Confirmation {
     /// The command whose key agrees, besides Enter and `y`.
-    pub command: Command,
+    pub(crate) command: Command,
     /// What happens if the user agrees.
     change: Option<Change>,
 }

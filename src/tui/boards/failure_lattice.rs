@@ -55,7 +55,7 @@ const TOP_MARGIN_ABOVE_HEIGHT: u16 = 24;
 /// The page that shows which failure classes can simulate which others, with the claims checked so
 /// far.
 #[derive(Debug, Default)]
-pub struct Lattice {
+pub(crate) struct Lattice {
     /// The results so far, in the order of `ARROWS`.
     claim_results: Vec<Proved>,
     /// The check of the next claim, which takes too long for one frame.

@@ -33,7 +33,7 @@ const LEGEND: &str = "? inconclusive · = no difference · – no failures · n/
 
 /// The table of each mechanism's effect on each failure class for one protocol.
 #[derive(Debug)]
-pub struct Remedies {
+pub(crate) struct Remedies {
     protocol: &'static str,
     /// The definition of the experiment, or the reason why this protocol has none.
     experiment: Result<Runs, String>,

@@ -23,7 +23,7 @@ const DETAIL_ROWS: u16 = 9;
 
 /// The table of which protocols tolerate which failure classes.
 #[derive(Debug, Default)]
-pub struct Table {
+pub(crate) struct Table {
     selected_row: usize,
     selected_column: usize,
     /// Whether the table shows one fault, or more than each protocol is designed for.

@@ -10,8 +10,7 @@ use super::LessonScreen;
 use super::keys::{back_offer, number_key_index};
 use crate::tui::input::command::{CLASSES, Command};
 use crate::tui::screen::startup_options::StartScreen;
-use crate::tui::screen::{Context, builtin_content};
-use crate::tui::screen::{Offer, Request, Screen};
+use crate::tui::screen::{Context, Offer, Request, builtin_content};
 
 /// Where the learner can go from the last page.
 #[derive(Clone, Copy, PartialEq, Eq)]

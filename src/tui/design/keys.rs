@@ -13,7 +13,7 @@ use faultlab_course::oncall::Class;
 use super::{Challenge, Designer, Page, pages};
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, UP_DOWN};
 use crate::tui::screen::startup_options::StartScreen;
-use crate::tui::screen::{Context, Offer, Request, Screen, say};
+use crate::tui::screen::{Context, Offer, Request, say};
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
 /// The command that switches between the form and the results, if they are not side by side.

@@ -19,7 +19,6 @@ use crate::tui::app::open::design as controller;
 use crate::tui::app::tests::is_page_busy;
 use crate::tui::app::{self, draw};
 use crate::tui::input::{Code, Event};
-use crate::tui::screen::Screen;
 use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 
 const SMALL: (u16, u16) = (80, 24);

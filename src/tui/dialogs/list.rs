@@ -2,7 +2,7 @@
 
 use super::passes_prompt;
 use crate::tui::input::command::Command;
-use crate::tui::screen::Request;
+use crate::tui::screen::{Host, Request, Wheel};
 use crate::tui::widgets::scroll::{self, PAGE_ROWS};
 
 /// Moves the selection among `count` rows, or closes the dialog. Ignores the lab's commands.
@@ -27,4 +27,10 @@ pub(crate) fn click(row: Option<usize>, selected: &mut usize) -> Vec<Request> {
     let Some(row) = row else { return vec![Request::Close] };
     *selected = row;
     vec![Request::Perform(Command::Open)]
+}
+
+/// Moves the selection by one row, as an arrow key does.
+pub(crate) fn wheel(wheel: Wheel, host: &mut Host<'_>) -> Vec<Request> {
+    host.clear_toast();
+    vec![Request::Perform(wheel.arrow())]
 }

@@ -51,7 +51,7 @@ pub(super) fn draw(
             lesson_figures::draw_tolerance(context.theme, &hidden_cells, area, buf);
         }
         _ if let Some(player) = incident::shown(context) => {
-            draw_incident(context, player, lab, area, buf)
+            draw_incident(context, player, lab, area, buf);
         }
         _ if lab.panes.are_shown => with_run_view(context, lab, exercise, |run, options| {
             details::draw(&run, options, area, buf, hits);

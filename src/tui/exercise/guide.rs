@@ -13,8 +13,7 @@ use crate::tui::lab::Lab;
 use crate::tui::lab::clock::Stride;
 use crate::tui::lab::explanation::causes::Causes;
 use crate::tui::lab::guidance::{Control, Guide};
-use crate::tui::screen::say;
-use crate::tui::screen::{Host, Request, Screens};
+use crate::tui::screen::{Host, Request, Screens, say};
 use crate::tui::views::view_inputs::Selection;
 
 impl ExerciseScreen {

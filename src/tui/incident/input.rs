@@ -149,11 +149,11 @@ fn handle_page_action(
     let user_controls_time = lab.user_controls_time();
     match action {
         Command::Why | Command::Open if !is_led_by_lesson => {
-            toggle_page(player, lab, Page::Explanation)
+            toggle_page(player, lab, Page::Explanation);
         }
         // An outage's fixes are its what-ifs.
         Command::Compare | Command::Remedy if !is_led_by_lesson => {
-            toggle_page(player, lab, Page::WhatIfs)
+            toggle_page(player, lab, Page::WhatIfs);
         }
         Command::Observe => toggle_page(player, lab, Page::ExternalAccount),
         Command::Details => toggle_page(player, lab, Page::Sources),

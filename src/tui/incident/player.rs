@@ -61,6 +61,7 @@ struct UnfinishedRerun {
 
 /// The state of the incident view.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is independent of the others")]
 pub(crate) struct IncidentPlayer {
     pub incident: &'static Incident,
     pub page: Page,

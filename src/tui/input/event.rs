@@ -81,9 +81,9 @@ impl Modifiers {
     /// The modifier set with only Control held.
     pub const CONTROL: Modifiers = Modifiers { control: true, ..Modifiers::NONE };
     /// The modifier set with only Alt held.
-    pub const ALT: Modifiers = Modifiers { alt: true, ..Modifiers::NONE };
+    pub(crate) const ALT: Modifiers = Modifiers { alt: true, ..Modifiers::NONE };
     /// The modifier set with only Shift held.
-    pub const SHIFT: Modifiers = Modifiers { shift: true, ..Modifiers::NONE };
+    pub(crate) const SHIFT: Modifiers = Modifiers { shift: true, ..Modifiers::NONE };
 
     /// Returns these modifiers with Shift cleared.
     #[must_use]

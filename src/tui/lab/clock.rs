@@ -33,9 +33,9 @@ enum ClockOwner {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Stride {
     /// The time to reach. Without one, the speed decides.
-    pub target: Option<Instant>,
+    pub(crate) target: Option<Instant>,
     /// A time that the tick must not pass.
-    pub limit: Option<Instant>,
+    pub(crate) limit: Option<Instant>,
 }
 
 impl Lab {

@@ -15,9 +15,9 @@ use super::{Lab, Run, footer};
 use crate::tui::overview::details::Details;
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::overview::{self, side_by_side};
-use crate::tui::screen::Context;
 use crate::tui::screen::small_window::FOOTER_HEIGHT_MIN;
 use crate::tui::screen::status_rows::{FOOTER_ROWS, StatusRows};
+use crate::tui::screen::{Context, Layer};
 use crate::tui::views::view_inputs::{Drawn, Hit, PlaybackState, RunView, Selection, ViewOptions};
 use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::key_row::{self, KeySpot};
@@ -91,7 +91,11 @@ fn draw_details(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Vec<KeySpot> {
-    let mut status = StatusRows::new(context, footer::of_details(lab), area);
+    // A menu has no footer of its own, so this one names its keys.
+    let menu = context.stack.current().find(|screen| screen.layer() == Layer::Menu);
+    let context = &context.of(menu.unwrap_or(context.screen));
+    let offers = if menu.is_some() { context.screen_offers() } else { footer::of_details(lab) };
+    let mut status = StatusRows::new(context, offers, area);
     status.status = Some((&lab.status_line.text, lab.status_line.style));
     let class_rows =
         failure_class_keys::rows(context.keymap, &lab.run.faults, context.theme, area.width - 2);

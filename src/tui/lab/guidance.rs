@@ -1,4 +1,4 @@
-//! All that the lab knows of the screens that lie over it.
+//! All that the lab knows of an incident, a talk or an exercise that lies over it.
 //!
 //! Such a screen keeps its own state, and tells the lab what to leave alone in a `Guidance`. One
 //! that must see each command, or stop the clock at an exact event, also passes itself as a `Guide`.
@@ -20,7 +20,7 @@ pub(crate) struct Guidance {
     pub preselected: Option<Address>,
 }
 
-/// Who starts and stops the clock.
+/// The screen that starts and stops the clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Control {
     #[default]

@@ -3,7 +3,7 @@
 use faultlab_course::talks::homework_grading;
 use faultlab_support::english;
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr;
 
 use crate::tui::input::command::Command;
@@ -14,7 +14,6 @@ use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::{self, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
-use ratatui::layout::Margin;
 
 /// Draws the homework's task above its run, if there is one. Returns the area below it.
 pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Rect {

@@ -1,7 +1,7 @@
 //! The lab: the screen on which the user injects faults into a run, and watches what they do.
 //!
 //! `Lab` holds the `Run` and how it is shown, and the submodules add its methods by feature.
-//! `screen` has its keys, and `drawing` draws it. Call `Lab::refresh` after each change.
+//! `screen` implements `Screen`, and `drawing` draws it. Call `Lab::refresh` after each change.
 //!
 //! `comparison`, `manual`, `explanation` and `dialogs` are the screens that belong to a lab. An
 //! incident, a talk and an exercise lie over one too, but it knows only their `guidance`.

@@ -47,6 +47,14 @@ impl State {
         self.place_run(|stack| stack.open(screens));
     }
 
+    /// Like `open_run`, but closes the pages too.
+    pub(crate) fn open_only_run(&mut self, screens: Screens) {
+        self.place_run(|stack| {
+            stack.close_all();
+            stack.open_over(screens);
+        });
+    }
+
     /// Shows a changed copy of the open run. Returns whether Esc leads back to the earlier one. In a
     /// talk, it leads to the slide instead.
     pub(crate) fn open_changed_run(&mut self, screens: Screens) -> bool {

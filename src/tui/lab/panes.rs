@@ -99,7 +99,7 @@ impl Lab {
                     self.run.leader().or(first_node).map_or(Selection::Nothing, Selection::Member);
             }
             _ if self.panes.focus == Pane::Inspector => {
-                self.panes.is_zoomed = !self.panes.is_zoomed
+                self.panes.is_zoomed = !self.panes.is_zoomed;
             }
             _ => self.open_inspector(),
         }

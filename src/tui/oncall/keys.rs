@@ -22,7 +22,7 @@ use super::pages::Page;
 use super::{OnCall, Phase, Purpose, controls, guide, saved_history, text};
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, LEVELS, UP_DOWN};
 use crate::tui::screen::startup_options::StartScreen;
-use crate::tui::screen::{Context, Offer, Request, Screen, say};
+use crate::tui::screen::{Context, Offer, Request, say};
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
 impl OnCall {

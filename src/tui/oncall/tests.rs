@@ -22,7 +22,6 @@ use crate::tui::app::open::on_call;
 use crate::tui::app::tests::is_page_busy;
 use crate::tui::app::{self, draw};
 use crate::tui::input::{Code, Event};
-use crate::tui::screen::Screen;
 use crate::tui::screen::buttons;
 use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
 
@@ -189,7 +188,7 @@ fn the_debrief_leads_to_the_lab_the_lesson_and_another_case() {
     assert!(debrief.contains("WRONG") && debrief.contains("gray failure"), "{debrief}");
     press(&mut state, 'l');
     let lab = state.lab().expect("the run is open");
-    assert!(lab.run.faults.len() == 1);
+    assert_eq!(lab.run.faults.len(), 1);
     press(&mut state, '\x1b');
     assert_eq!(screen(&mut state, (80, 24)), debrief);
     press(&mut state, '2');

@@ -7,8 +7,7 @@ use ratatui::layout::Rect;
 
 use super::startup_options::StartupOptions;
 use super::{Layer, Screen, Stack, State};
-use crate::tui::input::keymap::Hints;
-use crate::tui::input::keymap::Keymap;
+use crate::tui::input::keymap::{Hints, Keymap};
 use crate::tui::views::view_inputs::{Drawn, Hit};
 use crate::tui::widgets::theme::Theme;
 
@@ -81,7 +80,8 @@ pub(crate) struct Host<'a> {
 }
 
 impl Host<'_> {
-    /// Returns the context of the other screens.
+    /// Returns the context of the other screens. The home screen may be the only one, so it must
+    /// call `context_with`.
     pub(crate) fn context(&self) -> Context<'_> {
         let screen = self.state.stack.highest(|layer| layer != Layer::Dialog);
         self.state.context_of(screen, self.size)

@@ -11,8 +11,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::Context;
-use super::Offer;
+use super::{Context, Offer};
 use crate::tui::input::command::Command;
 use crate::tui::screen::common_keys::is_common;
 use crate::tui::views::view_inputs::Drawn;

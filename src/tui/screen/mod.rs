@@ -111,7 +111,8 @@ impl Wheel {
 /// Anything that the user sees, from the home screen to a prompt.
 ///
 /// A small screen needs only the first three methods. By default, it fills the window over whatever
-/// is open, has the keys that every screen has, and closes with Esc.
+/// is open, has the keys that every screen has, and closes with Esc. `StatusRows` draws its footer
+/// and messages, as in `lab::dialogs::mechanisms`.
 pub(crate) trait Screen: Any + Debug + Send {
     /// Draws the screen. Returns how many of its rows do not fit, if it scrolls by `scrolled`.
     fn draw(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer, drawn: &mut Drawn)
@@ -180,7 +181,9 @@ pub(crate) trait Screen: Any + Debug + Send {
         let command = match self.layer() {
             Layer::Menu | Layer::Dialog => context.keymap.dialog_command(self.scope(), key),
             _ => context.keymap.command(self.scope(), key),
-        }?;
+        };
+        // A prompt answers every key itself.
+        let command = command.or(self.is_prompt().then_some(Command::Typed(key)))?;
         // On a screen that does not offer to quit, that key only leaves.
         let only_leaves = command == Command::Quit && !context.has_common(command);
         Some(if only_leaves { Command::Back } else { command })

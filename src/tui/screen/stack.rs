@@ -112,7 +112,7 @@ impl Stack {
         self.current().find_map(|screen| screen.downcast())
     }
 
-    pub fn get_mut<S: Any>(&mut self) -> Option<&mut S> {
+    pub(crate) fn get_mut<S: Any>(&mut self) -> Option<&mut S> {
         let first = self.first_current();
         self.screens[first..].iter_mut().rev().find_map(|screen| screen.downcast_mut())
     }
@@ -197,9 +197,9 @@ impl Stack {
     /// too.
     pub(crate) fn open(&mut self, screens: Screens) {
         if self.is_home() {
-            self.close_all()
+            self.close_all();
         } else {
-            self.close_runs()
+            self.close_runs();
         }
         self.open_over(screens);
     }
@@ -224,7 +224,7 @@ impl Stack {
         self.close_where(|index, layer| index == top && layer != Layer::Home);
     }
 
-    pub fn close_overlays(&mut self) {
+    pub(crate) fn close_overlays(&mut self) {
         self.close_where(|_, layer| layer.is_overlay());
     }
 
@@ -269,5 +269,72 @@ impl Stack {
     pub(crate) fn reopen<S: Any>(&mut self) -> Option<Box<S>> {
         let screen: Box<dyn Any> = self.kept.extract_if(.., |screen| screen.is::<S>()).last()?;
         screen.downcast().ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ratatui::buffer::Buffer;
+    use ratatui::layout::Rect;
+
+    use super::Layer::{Dialog, Home, Page, Run, Talk, View};
+    use super::*;
+    use crate::tui::screen::Context;
+    use crate::tui::views::view_inputs::Drawn;
+
+    /// A screen of some layer. Its number makes it a type of its own.
+    #[derive(Debug)]
+    struct Blank<const N: u8>(Layer);
+
+    impl<const N: u8> Screen for Blank<N> {
+        fn draw(&self, _: &Context<'_>, _: Rect, _: &mut Buffer, _: &mut Drawn) -> usize {
+            0
+        }
+
+        fn layer(&self) -> Layer {
+            self.0
+        }
+    }
+
+    fn screens(layers: &[Layer]) -> Screens {
+        layers.iter().map(|layer| Box::new(Blank::<0>(*layer)) as _).collect()
+    }
+
+    fn stack(layers: &[Layer]) -> Stack {
+        Stack { screens: screens(layers), kept: Vec::new() }
+    }
+
+    fn layers(stack: &Stack) -> Vec<Layer> {
+        stack.screens.iter().map(|screen| screen.layer()).collect()
+    }
+
+    #[test]
+    fn a_run_replaces_runs_and_overlays_and_goes_beneath_a_talk() {
+        let mut stack = stack(&[Home, Page, Run, View, Run, View, Talk, Dialog]);
+        stack.open(screens(&[Run]));
+        assert_eq!(layers(&stack), [Home, Page, Run, Talk]);
+    }
+
+    #[test]
+    fn the_home_screen_keeps_what_it_covers_until_something_else_opens() {
+        let mut stack = stack(&[Home, Page, Run, Dialog]);
+        stack.go_home();
+        stack.close_top();
+        assert_eq!((layers(&stack), stack.live()), (vec![Page, Run, Home], 2..3));
+        stack.leave_home();
+        assert_eq!(layers(&stack), [Home, Page, Run]);
+        stack.go_home();
+        stack.open(screens(&[Run]));
+        assert_eq!(layers(&stack), [Home, Run]);
+    }
+
+    #[test]
+    fn the_screens_of_a_covered_run_cannot_be_reached() {
+        let mut stack = stack(&[Home, Run]);
+        stack.push(Box::new(Blank::<1>(View)));
+        stack.open_over(screens(&[Run]));
+        assert!(stack.get::<Blank<1>>().is_none() && stack.get_mut::<Blank<1>>().is_none());
+        stack.close_run();
+        assert!(stack.get::<Blank<1>>().is_some() && stack.top_is::<Blank<1>>());
     }
 }

@@ -126,7 +126,7 @@ impl State {
     pub(crate) fn change_each(
         &mut self,
         indices: impl Iterator<Item = usize>,
-        mut change: impl FnMut(&mut dyn Screen, &mut Host<'_>) -> Vec<Request>,
+        mut change: impl FnMut(&mut (dyn Screen + 'static), &mut Host<'_>) -> Vec<Request>,
     ) -> Vec<Request> {
         let size = self.context().size;
         indices.flat_map(|index| self.change_at(index, size, &mut change)).collect()
@@ -135,7 +135,7 @@ impl State {
     /// Lets the top screen change itself.
     pub(crate) fn change_top<T>(
         &mut self,
-        change: impl FnOnce(&mut dyn Screen, &mut Host<'_>) -> T,
+        change: impl FnOnce(&mut (dyn Screen + 'static), &mut Host<'_>) -> T,
     ) -> T {
         self.change_at(self.stack.top_index(), self.context().size, change)
     }
@@ -155,7 +155,7 @@ impl State {
         &mut self,
         index: usize,
         size: (u16, u16),
-        change: impl FnOnce(&mut dyn Screen, &mut Host<'_>) -> T,
+        change: impl FnOnce(&mut (dyn Screen + 'static), &mut Host<'_>) -> T,
     ) -> T {
         // The host borrows the stack, so the screen is off it while it changes.
         let mut screen = self.stack.take(index);
@@ -181,7 +181,7 @@ impl State {
         self.is_busy() && self.activities().all(|activity| activity != Activity::Playing)
     }
 
-    pub fn is_presenting(&self) -> bool {
+    pub(crate) fn is_presenting(&self) -> bool {
         self.stack.has(Layer::Talk)
     }
 

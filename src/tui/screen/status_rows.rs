@@ -2,7 +2,7 @@
 //! the footer.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
+use ratatui::layout::{Margin, Rect};
 
 use super::footer::Footer;
 use super::{Context, Offer};
@@ -12,7 +12,6 @@ use crate::tui::widgets::drawing::{clear_area, put};
 use crate::tui::widgets::paragraphs::{split_bottom, wrapped};
 use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::StyleRole;
-use ratatui::layout::Margin;
 
 pub(crate) const FOOTER_ROWS: u16 = 1;
 /// On a narrower screen, the status message gets two rows instead of one.

@@ -29,7 +29,7 @@ impl State {
         self.stack.get()
     }
 
-    pub fn presenter_mut(&mut self) -> Option<&mut Presenter> {
+    pub(crate) fn presenter_mut(&mut self) -> Option<&mut Presenter> {
         self.stack.get_mut()
     }
 }

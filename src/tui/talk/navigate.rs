@@ -200,8 +200,7 @@ fn show_run(state: &mut State, stop: TalkPosition, session: Session, bounds: Bou
     let progress = presenter.progress();
 
     // Close any screen that the speaker has opened during an experiment.
-    state.stack.close_all();
-    state.open_run(screens);
+    state.open_only_run(screens);
     state.toast = None;
     save_progress(state, &progress);
 }

@@ -12,7 +12,7 @@
 //! ```
 //!
 //! The *headline* is a word or two, such as "Fault". The `Presenter` holds the talk and the current
-//! position in it (`stop`): a step (`beat`), and whether that step is at its start or its end.
+//! position in it (`stop`): a slide, and whether that slide is at its start or its end.
 //!
 //! Words of the sentence or the question can *point* at an item of the picture, such as a node, and
 //! then share its colour. Drawing the picture decides the colours, so it is drawn before the text.

@@ -44,7 +44,7 @@ const TYPING_AHEAD_MAX: Duration = Duration::from_millis(300);
 
 /// The terminal to draw on. It is never dropped, because ratatui shows the cursor on drop and
 /// panics if the terminal has been closed.
-type Screen = ManuallyDrop<Terminal<CrosstermBackend<Stdout>>>;
+type Output = ManuallyDrop<Terminal<CrosstermBackend<Stdout>>>;
 
 /// What the event loop has been waiting for.
 pub(super) enum Arrival {
@@ -53,7 +53,7 @@ pub(super) enum Arrival {
 }
 
 pub(super) struct Console {
-    screen: Screen,
+    screen: Output,
     input: Input,
     signals: SignalQueue,
     pub backlog: Backlog,
@@ -74,7 +74,7 @@ impl Console {
         let captures_mouse = app::captures_mouse(state);
         set_up_terminal(captures_mouse)?;
         Ok(Console {
-            screen: Screen::new(Terminal::new(CrosstermBackend::new(io::stdout()))?),
+            screen: Output::new(Terminal::new(CrosstermBackend::new(io::stdout()))?),
             input: Input::open(&state.keymap)?,
             signals,
             backlog: Backlog::default(),

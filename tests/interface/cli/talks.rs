@@ -10,7 +10,7 @@ use crossterm::event::{Event, KeyCode};
 use faultlab::testing::app::talk_rehearsal::{
     KeyTiming, capture, present, press_random_keys, rehearse,
 };
-use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions};
+use faultlab::testing::screen::startup_options::{StartScreen, StartupOptions, TalkStart};
 use faultlab::testing::{State, app};
 use faultlab_assets::TALKS;
 use faultlab_course::lessons;
@@ -24,7 +24,6 @@ use faultlab_sim::{Address, CrashDurability, Instant, Rate, Span};
 use faultlab_support::share;
 
 use crate::common::{FORMER_TALKS, former_talk, former_talk_file, former_talk_text};
-use faultlab::testing::screen::startup_options::TalkStart;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
 

@@ -3,6 +3,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+use super::{common_keys, home_and_taxonomy};
 use faultlab::testing::State;
 use faultlab::testing::app::{self, draw};
 use faultlab::testing::input::Code;
@@ -88,4 +89,30 @@ fn a_selected_step_leads_to_its_moment_and_back() {
     assert!(clock(&state) < before && clock(&state) >= session.faults()[0].0.at);
     app::perform(&mut state, Command::PreviousMilestone);
     assert_eq!(clock(&state), before);
+}
+
+/// Plays keys in the Raft lab, and returns what a final `f` says.
+fn fix_after(keys: &str) -> String {
+    let mut state = common_keys::open("steady", &format!("space {keys}"));
+    home_and_taxonomy::press(&mut state, "f");
+    common_keys::settle(&mut state);
+    state.toast_history.pop_back().unwrap()
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_fix_for_an_abandoned_branch_is_not_offered() {
+    let crashes = "g 1 enter 1 g 2 enter 1 g 3 enter 1 g 8 enter";
+    let fresh = fix_after(crashes);
+    assert!(fresh.contains("with 7 nodes"), "{fresh}");
+    assert_eq!(fix_after(&format!("g 2 enter 6 t g 5 enter f esc {crashes}")), fresh);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_search_for_an_earlier_fault_does_not_answer_for_a_later_one() {
+    let [first, second] = ["g 2 enter 3 r g 6 enter", "0 g 1 0 enter 6 t g 1 4 enter"];
+    let fresh = fix_after(&format!("{first} {second}"));
+    assert!(fresh.contains("with checksum on"), "{fresh}");
+    assert_eq!(fix_after(&format!("{first} w esc {second}")), fresh);
 }

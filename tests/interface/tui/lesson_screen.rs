@@ -8,6 +8,7 @@ use faultlab_course::lessons::Input;
 use faultlab_lessons::LESSONS;
 
 use crate::common::{open_former as begin, press, text};
+use faultlab::testing::lab::Lab;
 
 fn guide(state: &State) -> &ExerciseScreen {
     state.stack.get().expect("a lesson is open")
@@ -193,7 +194,7 @@ fn arrow_keys_reach_every_node_in_a_lesson_diagram() {
     }
     let mut select = |_| {
         press(&mut state, KeyCode::Right);
-        state.lab().and_then(|lab| lab.target_node())
+        state.lab().and_then(Lab::target_node)
     };
     assert_eq!((0..5).filter_map(&mut select).collect::<std::collections::BTreeSet<_>>().len(), 5);
 }

@@ -154,8 +154,8 @@ fn one_undo_takes_back_a_delivery_with_its_crash() {
 #[ignore = "slow"]
 fn the_keys_of_a_talk_lead_back_from_every_screen() {
     let screens: [fn(&mut State); 5] = [
-        |state| _ = on_call::open_link(state, "oncall-4817"),
-        |state| _ = design::open_link(state, "design"),
+        |state| on_call::open(state, "4817".parse().ok(), None),
+        |state| design::open(state, None),
         |state| state.open(StartScreen::Lesson("fault-error-failure".to_owned())),
         |state| state.open(StartScreen::Lesson("exam".to_owned())),
         State::open_first_run,
@@ -170,4 +170,14 @@ fn the_keys_of_a_talk_lead_back_from_every_screen() {
             assert_eq!(text(&mut state, 100, 30), slide, "{index}: {keys}");
         }
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_run_that_replaces_another_after_a_question_inherits_its_tried_classes() {
+    let mut state = open("raft");
+    press(&mut state, "g 2 enter 1 t enter");
+    assert!(asks(&state));
+    press(&mut state, "enter T");
+    assert!(text(&mut state, 80, 24).contains("injected 1 of 9"));
 }

@@ -11,6 +11,7 @@ use faultlab_support::share;
 
 use super::common_keys::{open, play};
 use super::home_and_taxonomy::{press, screen, shows};
+use faultlab::testing::lab::Lab;
 use faultlab::testing::lab::comparison::menu::ComparisonMenu;
 
 const CLUSTERS: [&str; 14] = [
@@ -309,7 +310,7 @@ fn a_split_puts_the_target_with_half_of_the_nodes() {
         // Paxos has nothing left to partition once it has chosen.
         let mut state = if name == "paxos-steady" { open(name, "space") } else { paused(name) };
         play(&mut state, keys);
-        let target = state.lab().and_then(|lab| lab.target_node()).expect("a target");
+        let target = state.lab().and_then(Lab::target_node).expect("a target");
         play(&mut state, "8 s");
         let nodes = own(&state).scenario().nodes;
         let links = own(&state).snapshot().links;

@@ -109,7 +109,7 @@ pub(super) fn open_lab(state: &mut State) {
     match state.stack.top().layer() {
         Layer::Home => open_lab_from_home(state),
         Layer::Page if !state.context().has_common(Command::OpenLab) => {
-            state.show_toast(LAB_CLOSED)
+            state.show_toast(LAB_CLOSED);
         }
         Layer::Page => {
             state.open_running_cluster();

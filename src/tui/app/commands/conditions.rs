@@ -13,7 +13,7 @@ use crate::tui::lab::explanation::remedy_search::NO_FIX;
 use crate::tui::lab::manual::offers::NO_MESSAGE;
 use crate::tui::lab::manual::screen::ManualScreen;
 use crate::tui::lab::{Lab, NO_TOUR};
-use crate::tui::screen::{Context, NOT_HERE};
+use crate::tui::screen::{Context, Layer, NOT_HERE};
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::talk::votes::is_vote_prompt_open;
 use crate::tui::views::view_inputs::{Pane, Selection};
@@ -46,7 +46,7 @@ pub(super) fn in_lab(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn outside_home(context: &Context<'_>) -> Result<(), Text> {
-    require(!is_home(context), "This is the home screen.")
+    require(context.screen.layer() != Layer::Home, "This is the home screen.")
 }
 
 pub(super) fn in_talk(context: &Context<'_>) -> Result<(), Text> {

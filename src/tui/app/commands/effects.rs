@@ -210,6 +210,11 @@ pub(super) fn toggle_zoom(lab: &mut Lab) {
 }
 
 pub(super) fn go_home(state: &mut State) {
+    // Only a sheet, such as a table, covers the home screen. Keep the selection.
+    if state.stack.is_home() {
+        state.stack.close_overlays();
+        return perform(state, Command::Home);
+    }
     state.stack.go_home();
     state.home_mut().selected = 0;
 }

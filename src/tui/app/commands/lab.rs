@@ -4,7 +4,8 @@
 //! description. The methods after it are optional:
 //!
 //! - `group`: its section in the reference.
-//! - `on`: the screens on which its keys are bound. The default is the lab alone.
+//! - `on`: the screens on which its keys are bound. The default is `Scope::Lab`, which the home
+//!   screen and every screen that shows a run share.
 //! - `global`: it works even on a screen that does not handle it.
 //! - `help`: its heading and label on the first page of the help.
 //! - `offered_if`: the kinds of run that have it. In others, the help omits it.

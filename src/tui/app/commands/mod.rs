@@ -242,7 +242,7 @@ impl Command {
         match refusal {
             // The first press has left no fault, which is a success.
             Some(_) if is_second_heal => {
-                state.show_toast(effects::all_healed_message(&state.context()))
+                state.show_toast(effects::all_healed_message(&state.context()));
             }
             Some(reason) if self == Command::Remedy => fix::refuse(state, reason),
             Some(reason) => state.show_toast(reason),

@@ -16,8 +16,7 @@ use super::{Definition, Keys, Text, define, effects};
 use crate::tui::input::command::Scope::{
     Course, Debrief, Design, Exercise, Manual, OnCall, Table, Talk, Taxonomy,
 };
-use crate::tui::input::command::TalkAction;
-use crate::tui::input::command::{Command, Former};
+use crate::tui::input::command::{Command, Former, TalkAction};
 use crate::tui::lab::manual::commands as manual;
 
 const fn define_talk(action: TalkAction, id: Text, keys: Keys, description: Text) -> Definition {

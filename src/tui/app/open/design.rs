@@ -28,7 +28,7 @@ pub fn open_link(state: &mut State, fragment: &str) -> Option<Result<(), String>
 }
 
 /// Opens a brief, or else the list of briefs.
-pub(crate) fn open(state: &mut State, brief: Option<&Brief>) {
+pub fn open(state: &mut State, brief: Option<&Brief>) {
     if let Some(designer) = state.stack.page::<Designer>() {
         // Keep the designs that the learner has begun.
         if let Some(brief) = brief {

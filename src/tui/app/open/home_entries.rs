@@ -8,8 +8,7 @@ use faultlab_course::design::{self, records};
 use faultlab_lab::parse::name_lookup;
 use faultlab_lab::scenario::builtin;
 
-use super::end_talk;
-use super::{on_call, short_path, user_lessons};
+use super::{end_talk, on_call, short_path, user_lessons};
 use crate::tui::app;
 use crate::tui::design::Designer;
 use crate::tui::home::entries::{Page, Target, entries};

@@ -12,8 +12,7 @@ use faultlab_course::lessons::{self, Exercise, LessonFile, LessonProgress, Pract
 use faultlab_lab::Session;
 
 use super::{exam, on_call, user_lessons};
-use crate::tui::app::follow;
-use crate::tui::app::requests;
+use crate::tui::app::{follow, requests};
 use crate::tui::background::Background;
 use crate::tui::course::LessonScreen;
 use crate::tui::exercise::ExerciseScreen;
@@ -155,7 +154,7 @@ fn reload_exercise(state: &mut State) {
     let Some(exercise) = state.stack.get::<ExerciseScreen>() else { return };
     let Some(file) = user_lessons::find(state, &exercise.name) else { return };
     let file_error = file.error.clone();
-    let edited = file.lesson.clone().and_then(|lesson| lesson.into_exercise());
+    let edited = file.lesson.clone().and_then(LessonFile::into_exercise);
 
     let requests = state.change(|exercise: &mut ExerciseScreen, host| {
         exercise.file_error = file_error;

@@ -81,7 +81,7 @@ impl State {
                 self.open_lab(lab, incident);
             }
             StartScreen::Replay { session, name } => {
-                self.open_lab(paused(*session, name), incident)
+                self.open_lab(paused(*session, name), incident);
             }
             StartScreen::Reopened { session, name, divergence } => {
                 let reopened = Reopened { session: *session, divergence: Some(divergence) };
@@ -97,7 +97,7 @@ impl State {
     }
 
     /// Shows a lab in place of the open runs.
-    pub fn open_lab(&mut self, mut lab: Lab, incident: Option<&'static Incident>) {
+    pub(crate) fn open_lab(&mut self, mut lab: Lab, incident: Option<&'static Incident>) {
         let player = IncidentPlayer::over(&mut lab, incident);
         // A speaker may first want to introduce an incident's story.
         lab.run.running &= player.is_none();

@@ -31,7 +31,7 @@ pub fn open_link(state: &mut State, fragment: &str) -> Option<Result<(), String>
 }
 
 /// Opens the case `number`. Without one, chooses a new case at `level` or at the learner's own.
-pub(crate) fn open(state: &mut State, number: Option<CaseNumber>, level: Option<Level>) {
+pub fn open(state: &mut State, number: Option<CaseNumber>, level: Option<Level>) {
     let (case, read_error) = OnCall::deal(number, level, state.stack.all().next(), &state.options);
     state.open_only_page(case);
     if let Some(message) = read_error {

@@ -11,6 +11,7 @@ use faultlab_lessons::{GUIDED_CASE, LESSONS};
 use super::course_tests::{guide, screen_of};
 use super::learner::{TODAY, assert_shows, press, saved, screen, start};
 use crate::tui::course::LessonScreen;
+use crate::tui::lab::Lab;
 use crate::tui::oncall::OnCall;
 use crate::tui::screen::startup_options::StartScreen;
 use crate::tui::{State, app};
@@ -125,7 +126,7 @@ fn a_task_is_saved_when_it_is_solved_but_not_when_its_solution_is_shown() {
     state = start(StartScreen::Lesson("old-value".into()));
     press(&mut state, "8c");
     assert!(!saved("old-value").is_passed());
-    while !state.lab().is_some_and(|lab| lab.has_reached_goal()) {
+    while !state.lab().is_some_and(Lab::has_reached_goal) {
         app::tick(&mut state, 500_000, &mut || false);
     }
     assert!(saved("old-value").is_passed());

@@ -42,9 +42,8 @@ use crate::tui::lab::explanation::Explanation;
 use crate::tui::lab::explanation::questions::Sentence;
 use crate::tui::lab::guidance::NoGuide;
 use crate::tui::overview::focus::Progress;
-use crate::tui::screen::Layer;
-use crate::tui::screen::State;
 use crate::tui::screen::startup_options::{StartScreen, StartupOptions};
+use crate::tui::screen::{Layer, State};
 use crate::tui::views::view_inputs::Selection;
 
 /// Returns whether a page, such as a lesson or a case, is on top and has work left.

@@ -37,7 +37,7 @@ const FEATURED_PROTOCOLS: [&str; 4] = ["raft", "pbft", "two-phase-commit", "goss
 
 /// The state of the taxonomy screen.
 #[derive(Debug)]
-pub struct Taxonomy {
+pub(crate) struct Taxonomy {
     /// The selected failure class, as an index into `DESCRIPTIONS`.
     selected: usize,
     /// The selected row in the table of protocols, or `None` while the list of failure classes has

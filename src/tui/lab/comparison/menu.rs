@@ -20,7 +20,7 @@ use crate::tui::widgets::menu;
 #[derive(Debug)]
 pub struct ComparisonMenu {
     pub rows: Vec<MenuRow>,
-    pub selected: usize,
+    pub(crate) selected: usize,
 }
 
 impl ComparisonMenu {
@@ -122,8 +122,8 @@ impl Screen for ComparisonMenu {
         list::click(row, &mut self.selected)
     }
 
-    fn wheel(&mut self, wheel: Wheel, _: &mut Host<'_>) -> Vec<Request> {
-        vec![Request::Perform(wheel.arrow())]
+    fn wheel(&mut self, wheel: Wheel, host: &mut Host<'_>) -> Vec<Request> {
+        list::wheel(wheel, host)
     }
 
     fn buttons(&self, _: &Context<'_>) -> Vec<Button> {

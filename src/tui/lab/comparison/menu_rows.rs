@@ -9,8 +9,7 @@ use faultlab_lab::what_if::settings::Settings;
 use faultlab_lab::what_if::{numbers, relevance};
 use faultlab_protocols::mechanisms::{SafetyRole, safety_role};
 
-use super::Lab;
-use super::variant_of;
+use super::{Lab, variant_of};
 
 /// The most faults whose parameters the menu offers to change.
 const FAULTS_MAX: usize = 3;

@@ -14,8 +14,7 @@ use faultlab_protocols::oracles::Finding;
 use faultlab_protocols::protocols::common::topic::Topic;
 use faultlab_sim::Instant;
 
-use super::Lab;
-use super::{Compared, ComparisonView};
+use super::{Compared, ComparisonView, Lab};
 use crate::tui::overview::contrast::{Contrast, FaultDifference, Side, results};
 
 impl Lab {

@@ -66,8 +66,8 @@ impl Screen for BranchMenu {
         list::click(row, &mut self.selected)
     }
 
-    fn wheel(&mut self, wheel: Wheel, _: &mut Host<'_>) -> Vec<Request> {
-        vec![Request::Perform(wheel.arrow())]
+    fn wheel(&mut self, wheel: Wheel, host: &mut Host<'_>) -> Vec<Request> {
+        list::wheel(wheel, host)
     }
 
     fn buttons(&self, _: &Context<'_>) -> Vec<Button> {

@@ -5,8 +5,7 @@ use faultlab_protocols::mechanisms;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
-use crate::tui::input::command::ARROWS;
-use crate::tui::input::command::{Command, Scope};
+use crate::tui::input::command::{ARROWS, Command, Scope};
 use crate::tui::lab::Lab;
 use crate::tui::screen::small_window::FOOTER_HEIGHT_MIN;
 use crate::tui::screen::status_rows::StatusRows;

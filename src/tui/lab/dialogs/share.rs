@@ -60,7 +60,7 @@ impl Screen for Share {
     fn handle(&mut self, command: Command, host: &mut Host<'_>) -> Option<Vec<Request>> {
         let next = match command {
             Command::Typed(_) => return Some(Vec::new()),
-            Command::Glossary | Command::Talk(_) => return None,
+            Command::Talk(_) => return None,
             Command::Back
             | Command::StepBack
             | Command::Open

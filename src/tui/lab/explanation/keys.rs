@@ -3,6 +3,7 @@
 use faultlab_course::lessons::Input;
 use faultlab_sim::Instant;
 
+use super::remedy_search::RemedySearch;
 use super::{Explanation, WhyCursor};
 use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::lab::Lab;
@@ -54,7 +55,7 @@ impl Explanation {
         }
         let context = host.context_with(self);
         let lab = context.lab()?;
-        let turning_point = lab.causes.search.as_ref().and_then(|search| search.turning_point());
+        let turning_point = lab.causes.search.as_ref().and_then(RemedySearch::turning_point);
         Some(match command {
             Command::Help
             | Command::Palette

@@ -34,7 +34,7 @@ use crate::tui::views::view_inputs::Drawn;
 pub(crate) const NOTHING_WRONG: &str = "nothing has gone wrong yet";
 
 #[derive(Debug, Default)]
-pub struct Explanation {
+pub(crate) struct Explanation {
     pub(crate) questions: Questions,
     pub(crate) cursor: WhyCursor,
     /// Whether the pages are to be chosen again, once the run or its walkthrough has got far enough.

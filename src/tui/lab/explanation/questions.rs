@@ -13,8 +13,7 @@ use faultlab_protocols::oracles::{Finding, Severity};
 use faultlab_sim::Instant;
 
 use super::Explanation;
-use super::evidence::Evidence;
-use super::evidence::Substitutes;
+use super::evidence::{Evidence, Substitutes};
 use super::recap::{Entry, Recap};
 use crate::tui::lab::Lab;
 

@@ -7,8 +7,7 @@ use faultlab_protocols::oracles::Finding;
 
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, MILESTONES, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
-use crate::tui::screen::Context;
-use crate::tui::screen::Offer;
+use crate::tui::screen::{Context, Offer};
 
 pub(crate) const NO_MESSAGE: &str =
     "No message is in flight. Send a request, fire a timeout, or start the clock.";

@@ -123,7 +123,7 @@ pub enum Played {
 
 impl Played {
     /// Returns whether the run is completed or skipped.
-    pub const fn is_over(self) -> bool {
+    pub(crate) const fn is_over(self) -> bool {
         !matches!(self, Played::NotYet)
     }
 

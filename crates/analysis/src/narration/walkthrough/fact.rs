@@ -15,7 +15,7 @@ use faultlab_sim::{Address, DecisionKind, EventId, Instant, Span};
 #[derive(Clone, Debug)]
 pub struct KeyEvent {
     /// The record at which the fact became true.
-    pub evidence: Evidence,
+    pub(crate) evidence: Evidence,
     /// When it is shown, which is never before that record.
     pub at: Instant,
     /// The node or client that is the subject of the sentence.

@@ -12,8 +12,7 @@ use crate::tui::incident::IncidentPlayer;
 use crate::tui::lab::Lab;
 use crate::tui::lab::comparison::menu_rows::Choice;
 use crate::tui::screen::builtin_content;
-use crate::tui::talk::Presenter;
-use crate::tui::talk::navigate;
+use crate::tui::talk::{Presenter, navigate};
 
 fn on_slide(talk: &str, slide: &str) -> Lecturer {
     let mut lecturer = Lecturer::at(builtin_content::open_talk(talk).expect("it is built in"));

@@ -88,8 +88,8 @@ impl Screen for FaultMenu {
         list::click(row, &mut self.selected)
     }
 
-    fn wheel(&mut self, wheel: Wheel, _: &mut Host<'_>) -> Vec<Request> {
-        vec![Request::Perform(wheel.arrow())]
+    fn wheel(&mut self, wheel: Wheel, host: &mut Host<'_>) -> Vec<Request> {
+        list::wheel(wheel, host)
     }
 
     fn buttons(&self, context: &Context<'_>) -> Vec<Button> {
