@@ -44,6 +44,11 @@ pub(crate) enum Layer {
 }
 
 impl Layer {
+    /// Returns whether a screen hides those beneath it from `Stack::get`.
+    const fn is_base(self) -> bool {
+        matches!(self, Layer::Page | Layer::Run)
+    }
+
     const fn is_overlay(self) -> bool {
         matches!(self, Layer::Sheet | Layer::Menu | Layer::Dialog)
     }
@@ -76,7 +81,7 @@ impl Stack {
     }
 
     fn first_current(&self) -> usize {
-        self.last_index(|layer| matches!(layer, Layer::Page | Layer::Run)).unwrap_or(0)
+        self.last_index(Layer::is_base).unwrap_or(0)
     }
 
     /// Iterates over the current screens, from the top.
@@ -109,7 +114,14 @@ impl Stack {
 
     /// Returns the `S` among the current screens, even if it is covered or has stepped aside.
     pub fn get<S: Any>(&self) -> Option<&S> {
-        self.current().find_map(|screen| screen.downcast())
+        // One pass, because each frame asks for the lab hundreds of times.
+        for screen in self.screens.iter().rev() {
+            let found = screen.downcast();
+            if found.is_some() || screen.layer().is_base() {
+                return found;
+            }
+        }
+        None
     }
 
     pub(crate) fn get_mut<S: Any>(&mut self) -> Option<&mut S> {
@@ -165,7 +177,8 @@ impl Stack {
 
     /// Returns whether the user is on the home screen, perhaps beneath an overlay.
     pub fn is_home(&self) -> bool {
-        self.highest(|layer| !layer.is_overlay()).layer() == Layer::Home
+        let base = self.last_index(|layer| layer.is_base() || layer == Layer::Home);
+        base.is_none_or(|index| self.screens[index].layer() == Layer::Home)
     }
 
     pub(super) fn index_of<S: Any>(&self) -> Option<usize> {

@@ -118,6 +118,9 @@ pub(super) fn display_name(Key { code, modifiers }: Key) -> String {
         Code::F(number) => format!("F{number}"),
         code => format!("{code:?}"),
     };
+    if modifiers == Modifiers::NONE {
+        return name;
+    }
     let control = if modifiers.control { "Ctrl-" } else { "" };
     let alt = if modifiers.alt { "Alt-" } else { "" };
     let shift = if modifiers.shift { "Shift-" } else { "" };
