@@ -5,7 +5,7 @@ use itertools::Itertools;
 use super::perform;
 use crate::tui::input::command::Command;
 use crate::tui::input::{Code, Key, Modifiers};
-use crate::tui::screen::{Context, Layer, State};
+use crate::tui::screen::{Context, State};
 use crate::tui::talk::votes;
 use crate::tui::views::pane_layout::too_small;
 
@@ -71,6 +71,7 @@ pub(in crate::tui) fn is_too_small(state: &State) -> bool {
 pub(in crate::tui) fn keys_can_skip(state: &State) -> bool {
     use crate::tui::lab::manual::ManualScreen;
     use crate::tui::lab::screen::is_lab;
+    use crate::tui::screen::Layer;
 
     let screen = state.context().screen;
     let has_nothing_to_skip =
