@@ -169,7 +169,12 @@ impl Palette {
                 Vec::new()
             }
             _ if self.is_sentence(&context) => submit_sentence(text, &context),
-            Some(Choice::Place(place)) => vec![Request::CloseOverlays, Request::Entry(place)],
+            // A menu stays, in case the user decides to keep the open run.
+            Some(Choice::Place(place)) => {
+                let is_over_menu = host.stack().top().layer() == Layer::Menu;
+                let close = if is_over_menu { Request::Close } else { Request::CloseOverlays };
+                vec![close, Request::Entry(place)]
+            }
             // The screen beneath takes the command. A prompt is abandoned for it.
             Some(Choice::Command(command)) => {
                 let is_over_prompt = host.stack().has_prompt();

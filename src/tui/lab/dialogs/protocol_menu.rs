@@ -12,7 +12,6 @@ use faultlab_support::english;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
-use crate::tui::dialogs::list;
 use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::lab::guidance::NoGuide;
@@ -193,8 +192,9 @@ impl Screen for ProtocolMenu {
         Layer::Menu
     }
 
-    fn click(&mut self, row: Option<usize>, _: Position, _: &mut Host<'_>) -> Vec<Request> {
-        list::click(row, &mut self.selected)
+    fn click(&mut self, row: Option<usize>, _: Position, host: &mut Host<'_>) -> Vec<Request> {
+        let Some(row) = row else { return vec![Request::Close] };
+        self.choose(row, host.stack().get())
     }
 
     fn wheel(&mut self, wheel: Wheel, _: &mut Host<'_>) -> Vec<Request> {
