@@ -38,7 +38,7 @@ fn current_run<'a>(context: &Context<'a>) -> Result<&'a Lab, Text> {
 
 /// Returns the lesson that runs in the lab, if there is one.
 pub(super) fn exercise<'a>(context: &Context<'a>) -> Option<&'a ExerciseScreen> {
-    context.get().filter(|_| !is_home(context))
+    if is_home(context) { None } else { context.get() }
 }
 
 pub(super) fn in_lab(context: &Context<'_>) -> Result<(), Text> {
@@ -264,7 +264,8 @@ pub(super) fn has_votes(context: &Context<'_>) -> Result<(), Text> {
 }
 
 fn manual_run<'a>(context: &Context<'a>) -> Result<&'a Lab, Text> {
-    context.lab().filter(|_| context.screen.is::<ManualScreen>()).ok_or(NOT_HERE)
+    require(context.screen.is::<ManualScreen>(), NOT_HERE)?;
+    context.lab().ok_or(NOT_HERE)
 }
 
 pub(super) fn has_receiver(context: &Context<'_>) -> Result<(), Text> {
